@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.MemoryBudget;
 import io.aitta.api.TopologySource;
-import io.aitta.api.redis.RedisServer;
+import io.aitta.api.redis.server.RedisServer;
 import io.aitta.common.ApiEnums;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;

@@ -15,7 +15,8 @@ import io.aitta.api.http.LogLevels;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
 import io.aitta.api.redis.Cursors;
-import io.aitta.api.redis.RedisServer;
+import io.aitta.api.redis.NodeServices;
+import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.NodeId;
@@ -103,7 +104,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         node.metrics())));
         var cursors = new Cursors(node.self(), parts.calls());
         NodeSystem.spawn(system, cursors.lookups(), Cursors.ACTOR);
-        var forRedis = new RedisServer.NodeServices(
+        var forRedis = new NodeServices(
                 node.self(),
                 router,
                 changes,
@@ -140,7 +141,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
     }
 
     private static Optional<RedisServer> openRedis(
-            Settings settings, Security security, ActorSystem<Void> clients, RedisServer.NodeServices node) {
+            Settings settings, Security security, ActorSystem<Void> clients, NodeServices node) {
         return Optional.of(settings.redis())
                 .filter(RedisSettings::enabled)
                 .map(redis -> await(RedisServer.open(

@@ -426,6 +426,14 @@ class LayersTest {
     }
 
     @Test
+    void thePackagesOfTheApiFormNoCycle() {
+        slices().matching("io.aitta.(**)")
+                .should()
+                .beFreeOfCycles()
+                .check(aitta.that(resideInAPackage("io.aitta.api..")));
+    }
+
+    @Test
     void theInternalsOfALayerAreUsedOnlyWhereTheyAreAllowed() {
         onlyUsedBy("api.redis..", "node");
         onlyUsedBy("api.http..", "node");
@@ -435,8 +443,8 @@ class LayersTest {
         onlyUsedBy("storage.rocksdb..", "node", "partition..", "inspect..", "api..", "storage..");
         onlyUsedBy("metrics..", "node", "partition..", "api..", "storage.journal..");
         doesNotUse("api", "api.pubsub..", "api.scripts..");
-        doesNotUse("api.redis.resp", "api.redis", "api.redis.(cluster|commands|push|socket)");
-        doesNotUse("api.redis.socket", "api.redis", "api.redis.(cluster|commands|push|resp)");
+        doesNotUse("api.redis.resp", "api.redis", "api.redis.(cluster|commands|push|server|socket)");
+        doesNotUse("api.redis.socket", "api.redis", "api.redis.(cluster|commands|push|resp|server)");
         doesNotUse("backup", "backup.restore..");
         doesNotUse("transfer", "transfer.redis..");
         doesNotUse("api.http..", "partition..", "storage..");

@@ -5,10 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.redis.push.Invalidations;
-import io.aitta.api.redis.push.Outbox;
-import io.aitta.api.redis.push.Subscription;
-import io.aitta.api.redis.push.Tracker;
+import io.aitta.api.redis.push.Recipient;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -30,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * The state of one client connection. Only one thread at a time changes it; other threads may see slightly stale
  * values.
  */
-public final class Client {
+public final class Client extends Recipient {
     public static final String DEFAULT_TABLE = "default";
     /** The heap overhead of a queued command, including its share of the transaction. */
     private static final int QUEUED_OVERHEAD_BYTES = 512;
@@ -55,7 +52,6 @@ public final class Client {
         SKIP_NEXT
     }
 
-    public final long id;
     public final String address;
     public final String localAddress;
     /** Whether replies that name nodes (MOVED, CLUSTER, SENTINEL) use their external addresses, if they have any. */
@@ -64,7 +60,6 @@ public final class Client {
     public final boolean isOnSentinelPort;
 
     public final long sinceMillis = System.currentTimeMillis();
-    public final Outbox outbox;
 
     /** The command that began most recently; null before the client's first command. */
     @Nullable
@@ -74,14 +69,6 @@ public final class Client {
     ReplyMode replyMode = ReplyMode.ON;
     /** The blocking command that is running; null if there is none. See also {@link #blockedBy}. */
     volatile @Nullable Waiter waiter;
-
-    /** The state of CLIENT TRACKING; null unless client-side caching is on. */
-    volatile @Nullable Tracker tracker;
-
-    Reservation trackingMemory = Reservation.NONE;
-    Reservation subscriptionMemory = Reservation.NONE;
-    private final List<Map<ByteString, Subscription>> subscriptions =
-            List.of(new LinkedHashMap<>(), new LinkedHashMap<>(), new LinkedHashMap<>());
 
     String name = "";
     String library = "";
@@ -123,38 +110,22 @@ public final class Client {
     private boolean hasWatchFailed;
 
     Client(long id, String address, String localAddress, boolean isExternal, boolean isOnSentinelPort) {
-        this.id = id;
+        super(id, address);
         this.address = address;
         this.localAddress = localAddress;
         this.isExternal = isExternal;
         this.isOnSentinelPort = isOnSentinelPort;
-        this.outbox = new Outbox(address, new Invalidations(() -> subscriptionCount() > 0));
     }
 
     public @Nullable Waiter waiter() {
         return waiter;
     }
 
-    public @Nullable Tracker tracker() {
-        return tracker;
-    }
-
-    public void setTracker(@Nullable Tracker tracker) {
-        this.tracker = tracker;
-    }
-
-    public Reservation trackingMemory() {
-        return trackingMemory;
-    }
-
-    public Reservation subscriptionMemory() {
-        return subscriptionMemory;
-    }
-
     public String name() {
         return name;
     }
 
+    @Override
     public String table() {
         return table;
     }
@@ -172,10 +143,15 @@ public final class Client {
         return readLevel;
     }
 
+    public void setReadLevel(ReadLevel readLevel) {
+        this.readLevel = readLevel;
+    }
+
     public void setFollowsRedirects(boolean followsRedirects) {
         this.followsRedirects = followsRedirects;
     }
 
+    @Override
     public boolean isGone() {
         return isGone;
     }
@@ -184,7 +160,7 @@ public final class Client {
         return collected;
     }
 
-    /** Checks a permission without an entry in the audit log. */
+    @Override
     public boolean may(Role role, String anyTable) {
         var principal = caller;
         return principal != null && principal.has(role, anyTable);
@@ -197,18 +173,6 @@ public final class Client {
     public @Nullable Waiter blockedBy() {
         var running = waiter;
         return running != null && running.isWaiting() ? running : null;
-    }
-
-    public Map<ByteString, Subscription> subscriptions(Subscription.Kind kind) {
-        return subscriptions.get(kind.ordinal());
-    }
-
-    public int subscriptionCount() {
-        int count = 0;
-        for (var ofKind : subscriptions) {
-            count += ofKind.size();
-        }
-        return count;
     }
 
     /**
@@ -224,7 +188,7 @@ public final class Client {
      * client's cache after the key's invalidation, nothing would ever remove it.
      */
     public ReadLevel levelOfKeyReads() {
-        return tracker == null ? readLevel : ReadLevel.STRONG;
+        return tracker() == null ? readLevel : ReadLevel.STRONG;
     }
 
     /**
@@ -240,6 +204,7 @@ public final class Client {
 
     void beginCommand(Command command) {
         // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
+        var tracker = tracker();
         if (tracker != null
                 && !isInTransaction()
                 && !requireNonNull(lastCommand).name().equals("client")) {

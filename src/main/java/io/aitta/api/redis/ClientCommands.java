@@ -1,10 +1,8 @@
 package io.aitta.api.redis;
 
-import io.aitta.api.redis.cluster.RedisQueries;
-import io.aitta.api.redis.cluster.RedisQueries.Call;
-import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.RedisQueries.Call;
 import io.aitta.api.redis.push.Subscription;
-import io.aitta.api.redis.push.TrackingCommands;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
@@ -27,13 +25,13 @@ import java.util.stream.Stream;
 public final class ClientCommands {
     private ClientCommands() {}
 
-    static Plan client(Request request) {
+    public static Plan client(Request request) {
         var client = request.client;
         String subcommand = request.word(1);
         switch (subcommand) {
-            case "ID", "GETNAME", "INFO", "GETREDIR", "TRACKINGINFO" -> ServerCommands.requireSize(request, 2);
-            case "SETNAME", "REPLY", "CACHING", "NO-EVICT", "NO-TOUCH" -> ServerCommands.requireSize(request, 3);
-            case "SETINFO" -> ServerCommands.requireSize(request, 4);
+            case "ID", "GETNAME", "INFO", "GETREDIR", "TRACKINGINFO" -> request.requireSize(2);
+            case "SETNAME", "REPLY", "CACHING", "NO-EVICT", "NO-TOUCH" -> request.requireSize(3);
+            case "SETINFO" -> request.requireSize(4);
             default -> {}
         }
         return switch (subcommand) {
@@ -111,7 +109,7 @@ public final class ClientCommands {
 
     private static Plan onAllNodes(Request request, Function<List<RedisReply>, Reply> merge) {
         request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.ADMIN));
-        return RedisQueries.plan(request, merge);
+        return RedisQueries.plan(request, ClientCommands::respond, merge);
     }
 
     /** Runs LIST, KILL or UNBLOCK for the clients of this node. */
@@ -267,8 +265,8 @@ public final class ClientCommands {
                 + client.name
                 + " age=" + (System.currentTimeMillis() - client.sinceMillis) / 1000
                 + " idle=" + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - client.lastCommandNanos)
-                + " flags=" + (flags.isEmpty() ? "N" : flags) + " db=" + Databases.numberOf(client.table) + " table="
-                + client.table
+                + " flags=" + (flags.isEmpty() ? "N" : flags)
+                + " db=" + NumberedDatabases.numberOf(client.table) + " table=" + client.table
                 + " sub=" + client.subscriptions(Subscription.Kind.CHANNEL).size()
                 + " psub=" + client.subscriptions(Subscription.Kind.PATTERN).size()
                 + " ssub=" + client.subscriptions(Subscription.Kind.SHARD).size()

@@ -28,7 +28,7 @@ public final class Clients {
     private volatile @Nullable CompletableFuture<Void> allGone;
 
     /** @param limit the maximum number of connected clients */
-    Clients(int limit) {
+    public Clients(int limit) {
         this.limit = limit;
     }
 
@@ -37,11 +37,11 @@ public final class Clients {
     }
 
     /** Whether another client may connect. Only the event loop that accepts connections may call this. */
-    boolean hasCapacity() {
+    public boolean hasCapacity() {
         return connected.size() < limit;
     }
 
-    Client connect(String address, String localAddress, boolean isExternal, boolean isOnSentinelPort) {
+    public Client connect(String address, String localAddress, boolean isExternal, boolean isOnSentinelPort) {
         var client = new Client(lastId.incrementAndGet(), address, localAddress, isExternal, isOnSentinelPort);
         connected.put(client.id, client);
         return client;
@@ -63,7 +63,7 @@ public final class Clients {
     /**
      * Completes when no client is connected any more. Call this once, after the port has stopped accepting connections.
      */
-    CompletableFuture<Void> allGone() {
+    public CompletableFuture<Void> allGone() {
         var gone = new CompletableFuture<Void>();
         allGone = gone;
         if (connected.isEmpty()) {

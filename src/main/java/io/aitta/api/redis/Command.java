@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A Redis command. {@link CommandTable} lists them all. Command dispatch, permissions, the reply to COMMAND and the
+ * A Redis command. {@code CommandTable} lists them all. Command dispatch, permissions, the reply to COMMAND and the
  * test of docs/REDIS-COMMANDS.md use these properties.
  *
  * @param name in lower case
@@ -29,7 +29,7 @@ public record Command(String name, int arity, Right right, Keys keys, boolean ex
 
     /** Parses the arguments. Throws {@link RedisException} if they are invalid, in which case no key has changed. */
     @FunctionalInterface
-    interface Handler {
+    public interface Handler {
         Plan plan(Request request);
     }
 

@@ -5,7 +5,6 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.api.redis.cluster.ClusterView;
-import io.aitta.api.redis.commands.SlowLogCommands;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.redis.DataCommands;
@@ -15,10 +14,12 @@ import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.RequestMetrics.Kind;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * Finds the command of a request, checks permissions and quotas, and plans the work. Also counts the results.
  * Thread-safe.
  */
-final class CommandDispatcher {
+public final class CommandDispatcher {
     private static final Logger LOG = LoggerFactory.getLogger(CommandDispatcher.class);
     /** The placeholder for unknown commands. */
     private static final Command UNKNOWN =
@@ -34,25 +35,25 @@ final class CommandDispatcher {
 
     private static final int ARGUMENTS_SHOWN = 128;
 
-    private final CommandTable commands;
+    private final Map<String, Command> commands = new TreeMap<>();
     private final Services services;
     final RequestRecorder recorder;
     private final Map<String, RequestMetrics.Operation> operations;
     private final LogLimiter httpLog =
             new LogLimiter(1, count -> LOG.warn("{} more Redis connections were closed for HTTP requests", count));
 
-    CommandDispatcher(CommandTable commands, Services services, RequestRecorder recorder) {
-        this.commands = commands;
+    public CommandDispatcher(Collection<Command> commands, Services services, RequestRecorder recorder) {
+        commands.forEach(command -> this.commands.put(command.name(), command));
         this.services = services;
         this.recorder = recorder;
         operations = new HashMap<>();
-        commands.all().forEach(command -> count(command.name(), kind(command.right())));
+        commands.forEach(command -> count(command.name(), kind(command.right())));
         count(UNKNOWN.name(), Kind.OTHER);
     }
 
     /** Creates a dispatcher for a subset of the commands of {@code all}, with which it shares the request metrics. */
-    CommandDispatcher(CommandTable commands, Services services, CommandDispatcher all) {
-        this.commands = commands;
+    public CommandDispatcher(Collection<Command> commands, Services services, CommandDispatcher all) {
+        commands.forEach(command -> this.commands.put(command.name(), command));
         this.services = services;
         recorder = all.recorder;
         operations = all.operations;
@@ -69,7 +70,7 @@ final class CommandDispatcher {
     /** @param arguments at least the command's name */
     Request request(Client client, List<byte[]> arguments) {
         String name = new String(arguments.get(0), StandardCharsets.ISO_8859_1).toLowerCase(Locale.ROOT);
-        return new Request(commands.find(name).orElse(UNKNOWN), client, services, arguments);
+        return new Request(commands.getOrDefault(name, UNKNOWN), client, services, arguments);
     }
 
     /**
@@ -197,7 +198,7 @@ final class CommandDispatcher {
         // Keep AUTH and HELLO out of the slow log, because their arguments contain tokens.
         if (command.right() != Right.OPEN) {
             String selected = client.table;
-            context.setCommand(() -> SlowLogCommands.describe(request, selected));
+            context.setCommand(() -> SlowLogEntry.of(request, selected));
         }
         var plan = command.handler().plan(request);
         if (command.name().equals("exec") && plan instanceof Plan.Keyed keyed) {
@@ -214,7 +215,7 @@ final class CommandDispatcher {
                 redirect(request, keyed);
             }
         }
-        services.tracking().beforeRead(request, request);
+        TrackingCommands.beforeRead(request, request);
         return plan;
     }
 

@@ -7,6 +7,7 @@ import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PipelineWindow;
 import io.aitta.api.redis.Statistics.Total;
+import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ProtocolException;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.api.redis.resp.RequestReader;
@@ -38,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * overlap. "The connection's thread" is the thread of the current turn. Other threads call only {@link #wake} and
  * {@link #later}.
  */
-final class Connection {
+public final class Connection {
     private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
     /** Replies are written in messages of at most this size, one message at a time. */
     private static final int MESSAGE_BYTES = 64 << 10;
@@ -129,7 +130,7 @@ final class Connection {
      * @param channel must not be registered with an event loop yet
      * @param account the connection's memory account, which is closed with the connection
      */
-    static void serve(
+    public static void serve(
             Channel channel,
             RoundEventLoop loop,
             CommandDispatcher dispatch,
@@ -195,9 +196,7 @@ final class Connection {
 
     private void start() {
         client.collected = account.reserve();
-        client.subscriptionMemory = account.reserve();
-        client.trackingMemory = account.reserve();
-        client.outbox.open(account, this::wake);
+        client.open(account, this::wake);
         account.evicted().thenAccept(error -> later(() -> evicted(error)));
         authenticationTimer = services.steps()
                 .tasks()
@@ -416,7 +415,7 @@ final class Connection {
 
     /** Returns false if the connection was evicted in the middle of a reply, so that nothing more may be sent. */
     private boolean writeReplies() {
-        for (Reply output; writer().size() < MESSAGE_BYTES && (output = pipeline.nextOutput(writer())) != null; ) {
+        for (Output output; writer().size() < MESSAGE_BYTES && (output = pipeline.nextOutput(writer())) != null; ) {
             try {
                 if (memory.bytes() > pipeline.heldBytes() + LARGE_REPLY_BYTES) {
                     // The writer is about to charge this large reply. Release the pipeline's charge for it first, so

@@ -2,8 +2,6 @@ package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.redis.cluster.ReplicationView;
-import io.aitta.api.redis.cluster.Sentinel;
-import io.aitta.api.redis.commands.ServerCommands;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
@@ -15,6 +13,9 @@ import java.util.List;
 
 /** Commands that authenticate the client and set the options of its connection. */
 public final class ConnectionCommands {
+    /** The Redis version that Aitta reports. Clients use it to decide which commands to send. */
+    public static final String REDIS_VERSION = "7.4.0";
+
     public static final String DEFAULT_USER = "default";
 
     private ConnectionCommands() {}
@@ -22,7 +23,7 @@ public final class ConnectionCommands {
     // ---- authentication ---------------------------------------------------------------------------------------------
 
     /** AUTH [USER] TOKEN. USER may also be USER@TABLE, for clients that cannot send SELECT. */
-    static Plan authenticate(Request request) {
+    public static Plan authenticate(Request request) {
         if (request.size() > 3) {
             throw RedisException.syntax();
         }
@@ -61,7 +62,7 @@ public final class ConnectionCommands {
     }
 
     /** HELLO [VERSION [AUTH USER TOKEN] [SETNAME NAME]]. */
-    static Plan hello(Request request) {
+    public static Plan hello(Request request) {
         var client = request.client;
         int protocol = client.protocol;
         if (request.size() > 1) {
@@ -94,15 +95,15 @@ public final class ConnectionCommands {
         var properties = new LinkedHashMap<String, Object>();
         // redis-py rejects client-side caching if the server has any other name. INFO reports the real name.
         properties.put("server", "redis");
-        properties.put("version", ServerCommands.REDIS_VERSION);
+        properties.put("version", REDIS_VERSION);
         properties.put("proto", protocol);
         properties.put("id", client.id);
         if (client.isOnSentinelPort) {
-            properties.put("mode", Sentinel.MODE);
+            properties.put("mode", ReplicationView.SENTINEL_MODE);
         } else {
-            var replication = ReplicationView.of(request);
+            var replication = request.replication();
             properties.put("mode", replication.mode());
-            properties.put("role", replication.isReplica(request) ? "replica" : "master");
+            properties.put("role", replication.isReplica(request.services.node().self()) ? "replica" : "master");
         }
         properties.put("modules", List.of());
         return Reply.of(properties);
@@ -110,7 +111,7 @@ public final class ConnectionCommands {
 
     // ---- options ----------------------------------------------------------------------------------------------------
 
-    static Plan ping(Request request) {
+    public static Plan ping(Request request) {
         if (request.size() > 2) {
             throw request.wrongArity();
         }
@@ -120,12 +121,12 @@ public final class ConnectionCommands {
         return request.size() == 1 ? Reply.status("PONG") : Reply.bulk(request.bytes(1));
     }
 
-    static Plan quit(Request request) {
+    public static Plan quit(Request request) {
         request.client.isClosing = true;
         return Reply.OK;
     }
 
-    static Plan reset(Request request) {
+    public static Plan reset(Request request) {
         request.services.release(request.client);
         request.client.reset();
         request.services.permissions().authenticateImplicitly(request.client);
@@ -133,13 +134,13 @@ public final class ConnectionCommands {
     }
 
     /** Lets any replica serve the reads that follow, even if it lags behind. */
-    static Plan readOnly(Request request) {
+    public static Plan readOnly(Request request) {
         request.client.readLevel = ReadLevel.EVENTUAL;
-        request.client.followsRedirects = ReplicationView.of(request).isCluster();
+        request.client.followsRedirects = request.replication().isCluster();
         return Reply.OK;
     }
 
-    static Plan readWrite(Request request) {
+    public static Plan readWrite(Request request) {
         request.client.readLevel = ReadLevel.STRONG;
         return Reply.OK;
     }

@@ -1,9 +1,7 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.push.KeyspaceEvents;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.DataCommands;
@@ -15,7 +13,6 @@ import io.aitta.security.Role;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -25,23 +22,10 @@ import java.util.stream.Stream;
  * every other table acts as a server of its own.
  */
 public final class Databases {
-    /** The tables, by the numbers of their databases. */
-    public static final List<String> TABLES = NumberedDatabases.TABLES;
-
     private Databases() {}
 
-    /** The database number of a table; 0 for a table that is not a numbered database. */
-    public static int numberOf(String table) {
-        return Math.max(0, TABLES.indexOf(table));
-    }
-
-    /** The argument of SELECT for a table. */
-    public static String labelOf(String table) {
-        return table.equals(Client.DEFAULT_TABLE) ? "0" : table;
-    }
-
     /** SELECT NUMBER or SELECT TABLE. */
-    static Plan select(Request request) {
+    public static Plan select(Request request) {
         return afterCreating(request, () -> {
             String table = request.text(1);
             if (Numbers.read(request.bytes(1)).isPresent()
@@ -71,7 +55,7 @@ public final class Databases {
     static Plan afterCreating(Request select, Supplier<Reply> then) {
         String table = select.text(1);
         var services = select.services;
-        if (numberOf(table) == 0 || services.routing().now().hasTable(table)) {
+        if (NumberedDatabases.numberOf(table) == 0 || services.routing().now().hasTable(table)) {
             return then.get();
         }
         services.permissions().require(select, caller -> caller.require(Role.READ_WRITE, table));
@@ -117,35 +101,18 @@ public final class Databases {
     public static List<TableRoutes> all(Request request, Role role) {
         var routing = request.services.routing().now();
         var client = request.client;
-        return (TABLES.contains(client.table) ? TABLES.stream().filter(routing::hasTable) : Stream.of(client.table))
+        var numbered = NumberedDatabases.TABLES;
+        return (numbered.contains(client.table) ? numbered.stream().filter(routing::hasTable) : Stream.of(client.table))
                 .filter(table -> client.may(role, table))
                 .map(routing::table)
                 .toList();
     }
 
-    static Plan flushAll(Request request) {
+    public static Plan flushAll(Request request) {
         var steps = all(request, Role.READ_WRITE).stream()
                 .flatMap(table -> new CommandPlanner(request.in(table), DataCommands.named("flushall"), request.from(1))
                         .steps().stream())
                 .toList();
         return new Plan.Keyed(steps, replies -> Reply.OK);
-    }
-
-    /**
-     * The table whose options hold a table's Redis settings: {@code default} for a numbered database, and otherwise the
-     * table itself.
-     */
-    public static String settingsTableOf(RoutingTable routing, String table) {
-        return settingsTableOf(routing::hasTable, table);
-    }
-
-    public static String settingsTableOf(Predicate<String> exists, String table) {
-        return numberOf(table) > 0 && exists.test(Client.DEFAULT_TABLE) ? Client.DEFAULT_TABLE : table;
-    }
-
-    public static KeyspaceEvents keyspaceEvents(RoutingTable routing, String table) {
-        String holder = settingsTableOf(routing, table);
-        return KeyspaceEvents.of(
-                routing.hasTable(holder) ? routing.table(holder).keyspaceEvents() : "");
     }
 }

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 public final class Permissions {
     private final PortSecurity protection;
 
-    Permissions(PortSecurity protection) {
+    public Permissions(PortSecurity protection) {
         this.protection = protection;
     }
 
@@ -27,7 +27,7 @@ public final class Permissions {
     }
 
     /** Authenticates a new client implicitly if no tokens are configured. */
-    void authenticateImplicitly(Client client) {
+    public void authenticateImplicitly(Client client) {
         client.caller = isOpen() ? protection.access().caller(null) : null;
     }
 
@@ -45,7 +45,7 @@ public final class Permissions {
      * Closes the connection if its token is no longer valid, as Redis does for a deleted user. Any thread may call
      * this.
      */
-    void disconnectIfRevoked(Client client) {
+    public void disconnectIfRevoked(Client client) {
         var caller = client.caller;
         if (caller == null || client.outbox.isDisconnected()) {
             return;

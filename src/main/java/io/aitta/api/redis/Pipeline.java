@@ -10,6 +10,7 @@ import io.aitta.api.PipelineWindow;
 import io.aitta.api.RequestContext;
 import io.aitta.api.redis.Statistics.Total;
 import io.aitta.api.redis.resp.Errors;
+import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -352,7 +353,7 @@ final class Pipeline {
             // Call this before next(), which throws if a step has failed: a script may have published messages before
             // it failed.
             var published = plan.delivered(services.node().pubSub().committed());
-            var invalidated = services.tracking().invalidated(client, plan.steps());
+            var invalidated = TrackingCommands.invalidated(services, client, plan.steps());
             var following = plan.next();
             if (published == null && invalidated == null) {
                 begin(run, following);
@@ -408,7 +409,7 @@ final class Pipeline {
 
     /** Removes the next message or reply that can be written; null if there is none. */
     @Nullable
-    Reply nextOutput(ReplyWriter writer) {
+    Output nextOutput(ReplyWriter writer) {
         var message = isInsideReply ? null : client.outbox.poll(client.waiter != null);
         var run = runs.peek();
         if (message != null || run == null || run.reply == null) {

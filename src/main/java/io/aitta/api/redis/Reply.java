@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A reply to a command. It is written after the replies to all earlier commands. */
 @FunctionalInterface
-public non-sealed interface Reply extends Plan {
+public non-sealed interface Reply extends Plan, Output {
     Reply OK = status("OK");
     Reply QUEUED = status("QUEUED");
     Reply NIL = ReplyWriter::nil;
@@ -25,8 +26,6 @@ public non-sealed interface Reply extends Plan {
             to.error(text);
         }
     }
-
-    void write(ReplyWriter to);
 
     /** The next part of a large reply, which must be written directly after this part; null if this is the last. */
     default @Nullable Reply rest() {

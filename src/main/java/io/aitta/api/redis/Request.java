@@ -5,14 +5,20 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.api.redis.resp.RequestReader;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.record.v1.Subscriber;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.security.AccessDenied;
+import io.aitta.security.Role;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A command as received from a client. Methods throw {@link RedisException}. */
@@ -72,14 +78,6 @@ public final class Request extends Arguments {
         return isQueued;
     }
 
-    public List<Runnable> afterReply() {
-        return afterReply;
-    }
-
-    public void setAfterReply(List<Runnable> afterReply) {
-        this.afterReply = afterReply;
-    }
-
     /** The same request for another table, or with newer routes. */
     public Request in(TableRoutes other) {
         var copy = with(arguments);
@@ -116,12 +114,51 @@ public final class Request extends Arguments {
         return client.routes == null ? services.routing().now() : client.routes;
     }
 
+    /** How the selected table appears to the client: see {@link #replication(RoutingTable, String)}. */
+    public ReplicationView replication() {
+        return replication(services.routing().now(), client.table);
+    }
+
+    /**
+     * How a table appears to the client, which is assumed to be near this node. The view leaves out replicas in other
+     * regions, because clients read from any listed replica, and some clients WAIT for all of them.
+     */
+    public ReplicationView replication(RoutingTable routing, String name) {
+        String server = NumberedDatabases.settingsTableOf(routing::hasTable, name);
+        return ReplicationView.of(routing, name, client.isExternal)
+                .nearTo(services.node().self().value(), routing, server);
+    }
+
+    /** Describes which tables the client may read now, including numbered databases that do not exist yet. */
+    public Subscriber reader() {
+        var reader = Subscriber.newBuilder();
+        try {
+            client.authenticatedCaller().requireEverywhere(Role.READ_ONLY);
+            reader.setReadsAllTables(true);
+        } catch (AccessDenied onlySome) {
+            Stream.concat(
+                            NumberedDatabases.TABLES.stream(),
+                            routes().tables().stream().map(TableRoutes::name))
+                    .distinct()
+                    .filter(name -> client.may(Role.READ_ONLY, name))
+                    .forEach(reader::addTables);
+        }
+        return reader.build();
+    }
+
     TableSettings tableSettings() {
         return table().redisSettings(services.limits());
     }
 
     static RedisException crossSlot() {
         return new RedisException(ErrorReason.CROSS_SLOT, "CROSSSLOT Keys in request don't hash to the same slot");
+    }
+
+    /** Checks the number of arguments of a subcommand, including the names of the command and the subcommand. */
+    public void requireSize(int size) {
+        if (size() != size) {
+            throw wrongSubcommandArity();
+        }
     }
 
     /** Checks the size of a reply that is collected from several partitions. */

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * start or are queued, and the connection's later commands wait meanwhile. So a script keeps its place in a pipeline or
  * transaction.
  */
-final class ScriptCommands {
+public final class ScriptCommands {
     private static final int MAX_SHAS = 1_000;
 
     private static final List<String> HELP = List.of(
@@ -67,7 +67,7 @@ final class ScriptCommands {
         }
     }
 
-    static Plan plan(Request request) {
+    public static Plan plan(Request request) {
         try {
             return requireNonNull(request.prepared).join().plan(request);
         } catch (CompletionException failure) {
@@ -76,7 +76,7 @@ final class ScriptCommands {
     }
 
     private static Plan evaluate(Request request, RedisCommand command) {
-        var tracker = request.client.tracker;
+        var tracker = request.client.tracker();
         var script = command.getScript().toBuilder()
                 .setCallerTracksKeys(tracker != null && tracker.mode != Tracker.Mode.BCAST && tracker.tracksNextRead())
                 .setCallerMayWrite(request.client.may(Role.READ_WRITE, request.client.table));

@@ -3,8 +3,6 @@ package io.aitta.api.redis;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.commands.Monitors;
-import io.aitta.api.redis.commands.SizeCommand;
 import io.aitta.api.redis.push.KeyspaceNotifications;
 import io.aitta.api.redis.push.Subscriptions;
 import io.aitta.api.redis.push.Tracking;
@@ -16,7 +14,7 @@ import io.aitta.proto.v1.Admin;
  * The parts of the node and of its Redis port that commands use. Thread-safe.
  */
 public record Services(
-        RedisServer.NodeServices node,
+        NodeServices node,
         Permissions permissions,
         Clients clients,
         Cursors cursors,
@@ -26,10 +24,9 @@ public record Services(
         KeyspaceNotifications notifications,
         Tracking tracking,
         Monitors monitors,
-        SizeCommand size,
         Statistics statistics) {
     /** The services for the Sentinel port, whose subscribers get no messages of applications. */
-    Services forSentinelPort() {
+    public Services forSentinelPort() {
         return new Services(
                 node,
                 permissions,
@@ -41,7 +38,6 @@ public record Services(
                 notifications,
                 tracking,
                 new Monitors(),
-                size,
                 statistics);
     }
 

@@ -26,7 +26,7 @@ public final class Statistics {
     private static final int MAX_ERROR_CODES = 128;
 
     /** The counters of the Stats section. In lower case, their names are the field names in INFO. */
-    enum Total {
+    public enum Total {
         TOTAL_CONNECTIONS_RECEIVED,
         TOTAL_COMMANDS_PROCESSED,
         TOTAL_NET_INPUT_BYTES,
@@ -64,12 +64,12 @@ public final class Statistics {
     private final ReplicaMetrics replicas;
     private volatile long expiredAtReset;
 
-    Statistics(ReplicaMetrics replicas) {
+    public Statistics(ReplicaMetrics replicas) {
         this.replicas = replicas;
         Arrays.setAll(totals, ordinal -> new LongAdder());
     }
 
-    void add(Total total, long amount) {
+    public void add(Total total, long amount) {
         if (amount != 0) {
             totals[total.ordinal()].add(amount);
         }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.redis.push.LogPosition;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -39,8 +40,6 @@ public final class Step {
                             "ERR the command has run, but its reply was dropped for lack of memory")))
             .build();
 
-    public record Position(PartitionId partition, long index) {}
-
     /** The routes by which the step was planned. */
     final TableRoutes table;
 
@@ -70,7 +69,7 @@ public final class Step {
      * The log positions at which this write was applied; empty for a read. After a split, they may be in other
      * partitions than the planned {@link #partition}.
      */
-    List<Position> written = List.of();
+    List<LogPosition> written = List.of();
 
     public Step(TableRoutes table, int slot, RedisRequest request, @Nullable GetOperation read) {
         this.table = table;
@@ -80,7 +79,7 @@ public final class Step {
         this.read = read;
     }
 
-    public List<Position> written() {
+    public List<LogPosition> written() {
         return written;
     }
 
@@ -126,7 +125,7 @@ public final class Step {
 
     synchronized void onWriteResponse(Response response) {
         if (response.reply() instanceof WriteReply.Done done) {
-            var position = new Position(response.partition(), done.index());
+            var position = new LogPosition(response.partition(), done.index());
             written = written.isEmpty()
                     ? List.of(position)
                     : Stream.concat(written.stream(), Stream.of(position)).toList();

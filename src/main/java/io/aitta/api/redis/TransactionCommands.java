@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.SlotRule;
 import io.aitta.api.redis.Client.Watched;
-import io.aitta.api.redis.commands.TimeCommand;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.redis.DataCommands;
@@ -31,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * MULTI, EXEC and WATCH. The queued commands run as one operation on a single partition's primary, and their effects
  * form one log entry, so they become visible atomically.
  */
-final class TransactionCommands {
+public final class TransactionCommands {
     /**
      * The errors that fail only their own queued command, while the rest of the transaction runs, as in Redis. Any
      * other error, such as an exceeded limit or an unavailable script, rejects the whole transaction.
@@ -45,7 +44,7 @@ final class TransactionCommands {
 
     private TransactionCommands() {}
 
-    static Plan begin(Request request) {
+    public static Plan begin(Request request) {
         if (request.client.isInTransaction()) {
             throw new RedisException("ERR MULTI calls can not be nested");
         }
@@ -53,7 +52,7 @@ final class TransactionCommands {
         return Reply.OK;
     }
 
-    static Plan discard(Request request) {
+    public static Plan discard(Request request) {
         if (!request.client.isInTransaction()) {
             throw new RedisException("ERR DISCARD without MULTI");
         }
@@ -61,13 +60,13 @@ final class TransactionCommands {
         return Reply.OK;
     }
 
-    static Plan unwatch(Request request) {
+    public static Plan unwatch(Request request) {
         request.client.unwatch();
         return Reply.OK;
     }
 
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
-    static Plan watch(Request request) {
+    public static Plan watch(Request request) {
         if (request.client.isInTransaction()) {
             throw new RedisException("ERR WATCH inside MULTI is not allowed");
         }
@@ -115,7 +114,7 @@ final class TransactionCommands {
         }
     }
 
-    static Plan execute(Request request) {
+    public static Plan execute(Request request) {
         var client = request.client;
         if (!client.isInTransaction()) {
             throw new RedisException("ERR EXEC without MULTI");
@@ -269,7 +268,7 @@ final class TransactionCommands {
             }
             command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
             keyed.steps().forEach(step -> useTable(step.table));
-            command.services.tracking().beforeRead(command, exec);
+            TrackingCommands.beforeRead(command, exec);
             return keyed;
         }
 

@@ -44,7 +44,7 @@ public final class Waiter implements Plan {
     }
 
     /** Fails the blocking commands of clients that have lost the permission to run them. */
-    static void recheckPermissions(Services services) {
+    public static void recheckPermissions(Services services) {
         for (var client : services.clients().all()) {
             var waiter = client.waiter;
             try {

@@ -1,17 +1,21 @@
 /**
  * The Redis port, which serves the same tables with the Redis protocol. docs/REDIS-COMMANDS.md lists the commands.
  *
- * <p>Start reading at {@link io.aitta.api.redis.RedisServer}, then {@link io.aitta.api.redis.CommandTable}.
+ * <p>Start reading at {@link io.aitta.api.redis.server.RedisServer}, then
+ * {@link io.aitta.api.redis.commands.CommandTable}.
  *
- * <p>This package has the state of a connection ({@code Client}), its {@code Pipeline}, the planning of commands, and
- * the commands that change the connection's state. The subpackages are:
+ * <p>Each package uses only those that follow it in this list:
  *
  * <ul>
+ *   <li>{@code server}: opens the ports, and connects the parts to each other and to the node.
+ *   <li>{@code commands}: the table of all commands, and the commands about the server, the cluster or a whole table,
+ *       such as INFO, SENTINEL and SCAN.
+ *   <li>This package: the state of a connection ({@code Client}), its {@code Pipeline}, the planning of commands, and
+ *       the commands that change the connection's state.
+ *   <li>{@code push}: subscriptions, keyspace notifications and client-side caching.
+ *   <li>{@code cluster}: a table presented as a Redis Cluster, or as a master with replicas.
  *   <li>{@code socket}: the listening sockets, TLS and the event loops.
  *   <li>{@code resp}: the parser of requests and the encoder of replies.
- *   <li>{@code commands}: the commands about the server or a whole table, such as INFO and SCAN.
- *   <li>{@code cluster}: Redis Cluster, Sentinel, and the commands that ask all nodes.
- *   <li>{@code push}: pub/sub, keyspace notifications and client-side caching.
  * </ul>
  *
  * <p><b>Connections</b> use the Netty that is part of gRPC's Java client. {@code Sockets} assigns each to a

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.api.redis.commands.CommandTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,6 @@ class DocumentedCommandsTest {
                 .map(row -> row.group(1).toLowerCase(Locale.ROOT))
                 .toList();
         assertThat(documented)
-                .isEqualTo(new CommandTable().all().stream().map(Command::name).toList());
+                .isEqualTo(new CommandTable(false).all().stream().map(Command::name).toList());
     }
 }

@@ -7,6 +7,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
 import io.aitta.api.pubsub.PubSub;
+import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.NodeId;
 import io.aitta.config.LimitSettings;
@@ -80,7 +81,7 @@ public final class OpenRedisServer implements AutoCloseable {
                         settings,
                         sentinel,
                         protection,
-                        new RedisServer.NodeServices(
+                        new NodeServices(
                                 new NodeId("n1"),
                                 partitions,
                                 changes,

@@ -9,6 +9,7 @@ import ch.qos.logback.core.read.ListAppender;
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.cluster.ClusterView;
+import io.aitta.api.redis.commands.CommandTable;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.scripts.Scripts;
@@ -243,7 +244,7 @@ class PermissionsTest {
     @Test
     void unauthenticatedClientsCanOnlyAuthenticateOrQuit() {
         var responded = new ArrayList<String>();
-        for (Command command : new CommandTable().all()) {
+        for (Command command : new CommandTable(false).all()) {
             var words = new ArrayList<>(List.of(command.name()));
             while (!command.takes(words.size())) {
                 words.add("1");

@@ -7,6 +7,7 @@ import io.aitta.api.AdmissionControl;
 import io.aitta.api.FakeChanges;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.Routing;
+import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -102,7 +103,7 @@ class RedisWriteLimitsTest {
                         new RedisSettings(true, 0, 8, OptionalInt.empty(), false, false),
                         SentinelSettings.OFF,
                         PortSecurity.NONE,
-                        new RedisServer.NodeServices(
+                        new NodeServices(
                                 new NodeId("n1"),
                                 access((proxy, method, arguments) ->
                                         method.getName().equals("get")

@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.aitta.Await;
 import io.aitta.api.FakeTopology;
+import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.redis.socket.ClientSocket;
 import io.aitta.config.ConfigException;
 import io.aitta.security.AuditLog;

@@ -1,7 +1,6 @@
 package io.aitta.api.redis.cluster;
 
 import io.aitta.api.RoutingTable;
-import io.aitta.api.redis.Client;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Topology;
 import java.nio.charset.StandardCharsets;
@@ -32,7 +31,7 @@ public final class ClusterView {
     }
 
     /** An inclusive slot range, the node that serves it, and the other reachable nodes that have a replica of it. */
-    record Range(int first, int last, Member master, List<Member> replicas) {}
+    public record Range(int first, int last, Member master, List<Member> replicas) {}
 
     private final RoutingTable routing;
     private final List<Member> members = new ArrayList<>();
@@ -40,9 +39,9 @@ public final class ClusterView {
 
     /**
      * @param table if there is no such table, the cluster has no slots
-     * @param isExternal see {@link Client#isExternal}
+     * @param isExternal see {@code Client.isExternal}
      */
-    ClusterView(Topology topology, RoutingTable routing, String table, boolean isExternal) {
+    public ClusterView(Topology topology, RoutingTable routing, String table, boolean isExternal) {
         this.routing = routing;
         Map<String, Member> byId = new HashMap<>();
         for (Node node : topology.getNodesList()) {
@@ -89,7 +88,7 @@ public final class ClusterView {
     }
 
     /** The node with the address of its Sentinel port; empty if it has none. */
-    static Optional<Member> sentinel(Node node, boolean isExternal) {
+    public static Optional<Member> sentinel(Node node, boolean isExternal) {
         return at(
                 node,
                 isExternal && node.hasExternal()
@@ -116,19 +115,19 @@ public final class ClusterView {
         }
     }
 
-    List<Member> members() {
+    public List<Member> members() {
         return members;
     }
 
-    boolean isReachable(Member member) {
+    public boolean isReachable(Member member) {
         return routing.isReachable(member.id());
     }
 
-    List<Range> ranges() {
+    public List<Range> ranges() {
         return ranges;
     }
 
-    List<Range> rangesOf(Member member) {
+    public List<Range> rangesOf(Member member) {
         return ranges.stream().filter(range -> range.master().equals(member)).toList();
     }
 
@@ -136,7 +135,7 @@ public final class ClusterView {
      * The master of a node, since Redis Cluster presents each node as either a master or a replica. A node that serves
      * slots is its own master. Any other node is shown as a replica, if possible of a master whose slots it replicates.
      */
-    Member masterOf(Member member) {
+    public Member masterOf(Member member) {
         if (ranges.isEmpty() || !rangesOf(member).isEmpty()) {
             return member;
         }
@@ -147,7 +146,7 @@ public final class ClusterView {
                 .master();
     }
 
-    int slots() {
+    public int slots() {
         return ranges.stream()
                 .mapToInt(range -> range.last() - range.first() + 1)
                 .sum();

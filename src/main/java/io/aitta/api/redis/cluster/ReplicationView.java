@@ -3,12 +3,9 @@ package io.aitta.api.redis.cluster;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.api.RoutingTable;
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Databases;
-import io.aitta.api.redis.Plan;
-import io.aitta.api.redis.Reply;
-import io.aitta.api.redis.Request;
 import io.aitta.api.redis.cluster.ClusterView.Member;
+import io.aitta.common.NodeId;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.proto.v1.RedisMode;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -31,11 +28,14 @@ public record ReplicationView(
      * The constant that is reported as every replication offset. It is not 0, because the Lettuce client does not read
      * from a replica with offset 0.
      */
-    static final int OFFSET = 1;
+    public static final int OFFSET = 1;
 
-    /** @param isExternal see {@link Client#isExternal} */
-    static ReplicationView of(RoutingTable routing, String table, boolean isExternal) {
-        String server = Databases.settingsTableOf(routing, table);
+    /** The mode and the role that the Sentinel port reports. */
+    public static final String SENTINEL_MODE = "sentinel";
+
+    /** @param isExternal whether nodes are shown with their external addresses, if they have any */
+    public static ReplicationView of(RoutingTable routing, String table, boolean isExternal) {
+        String server = NumberedDatabases.settingsTableOf(routing::hasTable, table);
         if (!routing.hasTable(server)) {
             return new ReplicationView(null, List.of(), true, false);
         }
@@ -53,21 +53,8 @@ public record ReplicationView(
                         isCluster);
     }
 
-    public static ReplicationView of(Request request) {
-        return of(request, request.services.routing().now(), request.client.table());
-    }
-
-    /**
-     * The view for the client of a request, which is assumed to be near this node. It leaves out replicas in other
-     * regions, because clients read from any listed replica, and some clients WAIT for all of them.
-     */
-    static ReplicationView of(Request request, RoutingTable routing, String table) {
-        return of(routing, table, request.client.isExternal)
-                .nearTo(request.services.node().self().value(), routing, Databases.settingsTableOf(routing, table));
-    }
-
     /** Keeps only the replicas near a node. If there are none, it keeps those in the table's voter zones instead. */
-    ReplicationView nearTo(String node, RoutingTable routing, String table) {
+    public ReplicationView nearTo(String node, RoutingTable routing, String table) {
         var near = replicas.stream()
                 .filter(replica -> routing.areNear(node, replica.id(), table))
                 .toList();
@@ -80,36 +67,22 @@ public record ReplicationView(
     }
 
     /** The master of a view that is known to have one. */
-    Member knownMaster() {
+    public Member knownMaster() {
         return requireNonNull(master, "the table has no reachable voter");
     }
 
-    public boolean isReplica(Request request) {
-        return !allAreMasters
-                && master != null
-                && !master.id().equals(request.services.node().self().value());
+    public boolean isReplica(NodeId node) {
+        return !allAreMasters && master != null && !master.id().equals(node.value());
     }
 
     public String mode() {
         return isCluster ? "cluster" : "standalone";
     }
 
-    public static Plan role(Request request) {
-        var view = of(request);
-        if (view.isReplica(request)) {
-            return Reply.of(List.of(
-                    "slave", view.knownMaster().host(), view.knownMaster().port(), "connected", OFFSET));
-        }
-        var replicas = view.replicas.stream()
-                .map(replica -> List.of(replica.host(), "" + replica.port(), "" + OFFSET))
-                .toList();
-        return Reply.of(List.of("master", OFFSET, replicas));
-    }
-
-    /** The Replication section of INFO. */
-    public Map<String, Object> info(Request request) {
+    /** The Replication section of INFO on a node. */
+    public Map<String, Object> info(NodeId node) {
         var lines = new LinkedHashMap<String, Object>();
-        if (isReplica(request)) {
+        if (isReplica(node)) {
             lines.put("role", "slave");
             lines.put("master_host", knownMaster().host());
             lines.put("master_port", knownMaster().port());

@@ -29,7 +29,7 @@ public final class AclCommands {
     public static Plan acl(Request request) {
         return switch (request.word(1)) {
             case "WHOAMI" -> {
-                ServerCommands.requireSize(request, 2);
+                request.requireSize(2);
                 boolean isOpen = request.services.permissions().isOpen();
                 yield Reply.bulk(
                         isOpen
@@ -75,7 +75,7 @@ public final class AclCommands {
      *     users
      */
     private static Plan list(Request request, String ifOpen, Function<User, String> line) {
-        ServerCommands.requireSize(request, 2);
+        request.requireSize(2);
         var permissions = request.services.permissions();
         if (permissions.isOpen()) {
             return Reply.of(List.of(ifOpen));

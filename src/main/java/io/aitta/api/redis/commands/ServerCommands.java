@@ -2,15 +2,13 @@ package io.aitta.api.redis.commands;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.Command;
-import io.aitta.api.redis.CommandTable;
-import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.api.redis.cluster.WaitCommand;
+import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.api.redis.push.KeyspaceEvents;
-import io.aitta.api.redis.push.KeyspaceNotifications;
 import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
@@ -30,19 +28,10 @@ import java.util.stream.Collectors;
 
 /** Commands about the server as a whole. */
 public final class ServerCommands {
-    /** The Redis version that Aitta reports. Clients use it to decide which commands to send. */
-    public static final String REDIS_VERSION = "7.4.0";
-
     private static final String SLOW_THRESHOLD = "slowlog-log-slower-than";
     private static final String SLOW_CAPACITY = "slowlog-max-len";
 
     private ServerCommands() {}
-
-    public static void requireSize(Request request, int size) {
-        if (request.size() != size) {
-            throw request.wrongSubcommandArity();
-        }
-    }
 
     // ---- COMMAND ----------------------------------------------------------------------------------------------------
 
@@ -110,14 +99,14 @@ public final class ServerCommands {
         var settings = new LinkedHashMap<String, String>();
         settings.put("appendfsync", "always");
         settings.put("appendonly", "yes");
-        settings.put("databases", Integer.toString(Databases.TABLES.size()));
+        settings.put("databases", Integer.toString(NumberedDatabases.TABLES.size()));
         settings.put("latency-monitor-threshold", "0");
         settings.put("maxclients", Integer.toString(request.services.clients().limit()));
         settings.put("maxmemory", "0");
         settings.put("maxmemory-policy", "noeviction");
         settings.put(
                 KeyspaceEvents.SETTING,
-                Databases.keyspaceEvents(request.services.routing().now(), request.client.table())
+                KeyspaceEvents.ofTable(request.services.routing().now(), request.client.table())
                         .toString());
         settings.put(
                 "proto-max-bulk-len", Integer.toString(request.services.limits().valueBytes()));
@@ -150,7 +139,7 @@ public final class ServerCommands {
                 return setConfig(request);
             }
             case "RESETSTAT" -> {
-                requireSize(request, 2);
+                request.requireSize(2);
                 requireNodeAdmin(request);
                 request.services.statistics().reset();
                 request.services.permissions().auditChange(request, "resetstat");
@@ -216,7 +205,7 @@ public final class ServerCommands {
 
     private static Plan setKeyspaceEvents(Request request, String flags) {
         var services = request.services;
-        String table = Databases.settingsTableOf(services.routing().now(), request.client.table());
+        String table = NumberedDatabases.settingsTableOf(services.routing().now()::hasTable, request.client.table());
         services.permissions().requireAdmin(request, table);
         if (flags.contains("n") || flags.contains("m")) {
             throw setFailed(
@@ -228,7 +217,7 @@ public final class ServerCommands {
                 .build();
         return new Plan.Async(() -> services.admin().alterTable(alter).thenCompose(altered -> {
             services.permissions().auditChange(request, AuditLog.text(alter));
-            return KeyspaceNotifications.awaitAllNodes(request).thenApply(inEffect -> Reply.OK);
+            return NotificationsQuery.awaitAllNodes(request).thenApply(inEffect -> Reply.OK);
         }));
     }
 
@@ -277,5 +266,18 @@ public final class ServerCommands {
     /** Every acknowledged write is on disk, so the last save is always now. */
     public static Plan lastSave(Request request) {
         return Reply.integer(request.services.node().partitions().nowMillis() / 1000);
+    }
+
+    public static Plan role(Request request) {
+        var view = request.replication();
+        int offset = ReplicationView.OFFSET;
+        if (view.isReplica(request.services.node().self())) {
+            return Reply.of(List.of(
+                    "slave", view.knownMaster().host(), view.knownMaster().port(), "connected", offset));
+        }
+        var replicas = view.replicas().stream()
+                .map(replica -> List.of(replica.host(), "" + replica.port(), "" + offset))
+                .toList();
+        return Reply.of(List.of("master", offset, replicas));
     }
 }

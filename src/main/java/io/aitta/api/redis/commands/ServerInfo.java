@@ -1,13 +1,14 @@
 package io.aitta.api.redis.commands;
 
 import io.aitta.api.redis.Client;
+import io.aitta.api.redis.ConnectionCommands;
 import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.Waiter;
 import io.aitta.api.redis.cluster.ReplicationView;
-import io.aitta.api.redis.cluster.Sentinel;
 import io.aitta.api.redis.push.Subscription;
 import io.aitta.api.redis.resp.Errors;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.security.Role;
 import java.time.Duration;
@@ -77,8 +78,8 @@ final class ServerInfo {
         section("Memory", memory());
         section("Persistence", Map.of("loading", 0, "aof_enabled", 1));
         section("Stats", stats());
-        var replication = ReplicationView.of(request);
-        section("Replication", replication.info(request));
+        var replication = request.replication();
+        section("Replication", replication.info(request.services.node().self()));
         section("CPU", ProcessInfo.cpu());
         section("Commandstats", request.services.statistics().commands());
         section("Errorstats", request.services.statistics().errors());
@@ -108,12 +109,12 @@ final class ServerInfo {
         long seconds = (System.currentTimeMillis() - request.services.clients().sinceMillis()) / 1000;
         String address = request.client.localAddress;
         var server = new LinkedHashMap<String, Object>();
-        server.put("redis_version", ServerCommands.REDIS_VERSION);
+        server.put("redis_version", ConnectionCommands.REDIS_VERSION);
         server.put(
                 "redis_mode",
                 request.client.isOnSentinelPort
-                        ? Sentinel.MODE
-                        : ReplicationView.of(request).mode());
+                        ? ReplicationView.SENTINEL_MODE
+                        : request.replication().mode());
         server.put("server_name", "aitta");
         server.put("aitta_node", request.services.node().self().value());
         server.put(
@@ -152,7 +153,7 @@ final class ServerInfo {
             return all;
         }
         for (var table : Databases.all(request, Role.READ_ONLY)) {
-            String name = "db" + Databases.numberOf(table.name());
+            String name = "db" + NumberedDatabases.numberOf(table.name());
             all = all.thenCombine(keysOf(request.in(table), name), (lines, line) -> {
                 lines.putAll(line);
                 return lines;

@@ -50,11 +50,7 @@ public final class SizeCommand {
         this.estimates = estimates;
     }
 
-    public static Plan dbsize(Request request) {
-        return request.services.size().plan(request);
-    }
-
-    private Plan plan(Request request) {
+    Plan plan(Request request) {
         var table = request.table().id(0);
         return new Plan.Async(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
                 .thenCompose(total -> {

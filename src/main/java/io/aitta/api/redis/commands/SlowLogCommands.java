@@ -2,16 +2,14 @@ package io.aitta.api.redis.commands;
 
 import static java.util.Objects.requireNonNull;
 
-import com.google.protobuf.ByteString;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.api.redis.SlowLogEntry;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.metrics.SlowLog;
 import io.aitta.security.Role;
-import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -24,36 +22,7 @@ public final class SlowLogCommands {
     /** The heap size of an entry in a reply, without its arguments. */
     private static final int ENTRY_BYTES = 512;
 
-    // As in Redis.
-    private static final int MAX_ARGUMENTS = 32;
-    private static final int MAX_ARGUMENT_BYTES = 128;
-
-    private static final byte[] REDACTED = "(redacted)".getBytes(StandardCharsets.US_ASCII);
-
     private SlowLogCommands() {}
-
-    public static SlowLog.Command describe(Request request, String table) {
-        int shown = request.size() > MAX_ARGUMENTS ? MAX_ARGUMENTS - 1 : request.size();
-        var arguments = new ArrayList<ByteString>();
-        for (int i = 0; i < shown; i++) {
-            byte[] whole = request.command.mayBeSecret(i) ? REDACTED : request.raw(i);
-            var start = ByteString.copyFrom(whole, 0, Math.min(whole.length, MAX_ARGUMENT_BYTES));
-            arguments.add(start.concat(omitted(whole.length - start.size(), "bytes")));
-        }
-        if (shown < request.size()) {
-            arguments.add(omitted(request.size() - shown, "arguments"));
-        }
-        String name = request.client.name();
-        return new SlowLog.Command(
-                table,
-                arguments,
-                request.client.address,
-                name.substring(0, Math.min(name.length(), MAX_ARGUMENT_BYTES)));
-    }
-
-    private static ByteString omitted(int count, String unit) {
-        return count == 0 ? ByteString.EMPTY : ByteString.copyFromUtf8("... (" + count + " more " + unit + ")");
-    }
 
     public static Plan slowLog(Request request) {
         var log = request.services.node().metrics().slowLog();
@@ -68,11 +37,11 @@ public final class SlowLogCommands {
                         .toList())));
             }
             case "LEN" -> {
-                ServerCommands.requireSize(request, 2);
+                request.requireSize(2);
                 yield Reply.integer(log.commands(tables(request)).size());
             }
             case "RESET" -> {
-                ServerCommands.requireSize(request, 2);
+                request.requireSize(2);
                 log.forgetCommands(tables(request));
                 request.services.permissions().auditChange(request, "reset");
                 yield Reply.OK;
@@ -97,7 +66,7 @@ public final class SlowLogCommands {
         if (request.size() == 2) {
             return DEFAULT_COUNT;
         }
-        ServerCommands.requireSize(request, 3);
+        request.requireSize(3);
         long count = Numbers.read(request.bytes(2)).orElse(Long.MIN_VALUE);
         if (count < -1) {
             throw new RedisException("ERR count should be greater than or equal to -1");
@@ -110,7 +79,7 @@ public final class SlowLogCommands {
         request.client
                 .collected()
                 .require(ENTRY_BYTES
-                        + 2L * MAX_ARGUMENT_BYTES * command.arguments().size());
+                        + 2L * SlowLogEntry.MAX_ARGUMENT_BYTES * command.arguments().size());
         return Reply.of(List.of(
                 entry.id(),
                 entry.request().wallMillis() / 1000,
@@ -127,7 +96,7 @@ public final class SlowLogCommands {
     public static Plan latency(Request request) {
         return switch (request.word(1)) {
             case "LATEST", "HISTORY" -> {
-                ServerCommands.requireSize(request, request.word(1).equals("LATEST") ? 2 : 3);
+                request.requireSize(request.word(1).equals("LATEST") ? 2 : 3);
                 yield Reply.array(List.of());
             }
             case "RESET" -> Reply.integer(0);

@@ -1,7 +1,7 @@
 /**
- * The Redis commands that the port answers or divides itself: those about the server (INFO, CONFIG, ACL, SLOWLOG,
- * MONITOR, TIME), those about a whole table (SCAN, KEYS, DBSIZE), and the planning of HSCAN and of blocking commands.
- * {@code CommandTable} registers them all. Start with {@link io.aitta.api.redis.commands.ServerCommands}. The commands
- * on keys are in {@code kv.redis}.
+ * The Redis commands that the port answers or divides itself: those about the server (INFO, CONFIG, ACL, SLOWLOG),
+ * about the cluster (CLUSTER, SENTINEL, WAIT) and about a whole table (SCAN, KEYS, DBSIZE), pub/sub, and the planning
+ * of HSCAN and of blocking commands. Start with {@link io.aitta.api.redis.commands.CommandTable}, which registers all
+ * commands. The commands on keys are in {@code kv.redis}.
  */
 package io.aitta.api.redis.commands;

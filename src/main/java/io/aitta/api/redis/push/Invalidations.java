@@ -2,7 +2,8 @@ package io.aitta.api.redis.push;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.resp.Output;
+import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.kv.redis.ReservedChannels;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * too many keys accumulate, they are replaced by the message that invalidates everything. So a backlog of invalidations
  * stays small, and never causes a disconnect. Thread-safe.
  */
-public final class Invalidations {
+final class Invalidations {
     private static final int MAX_BYTES = 1 << 20;
     private static final int KEY_OVERHEAD_BYTES = 96;
 
@@ -27,7 +28,7 @@ public final class Invalidations {
     private volatile boolean isPending;
 
     /** @param isSubscribed whether the client has a subscription; asked on the connection's thread */
-    public Invalidations(BooleanSupplier isSubscribed) {
+    Invalidations(BooleanSupplier isSubscribed) {
         this.isSubscribed = isSubscribed;
     }
 
@@ -57,12 +58,12 @@ public final class Invalidations {
 
     /** Removes all pending invalidations, and returns them as one message; null if there are none. */
     @Nullable
-    Reply poll() {
+    Output poll() {
         return isPending ? take() : null;
     }
 
-    private synchronized Reply take() {
-        var content = isEverything ? Reply.NIL : Reply.bulks(List.copyOf(keys));
+    private synchronized Output take() {
+        Output content = isEverything ? ReplyWriter::nil : arrayOf(List.copyOf(keys));
         clear();
         return to -> {
             if (to.hasPushes()) {
@@ -79,6 +80,13 @@ public final class Invalidations {
         };
     }
 
+    private static Output arrayOf(List<ByteString> keys) {
+        return to -> {
+            to.array(keys.size());
+            keys.forEach(to::bulk);
+        };
+    }
+
     private void clear() {
         keys = new LinkedHashSet<>();
         memory.resize(0);
@@ -87,7 +95,7 @@ public final class Invalidations {
     }
 
     /** Tells a RESP3 client that the receiver of its invalidations has disconnected. */
-    static Reply redirectBroken(long receiverId) {
+    static Output redirectBroken(long receiverId) {
         return to -> {
             if (to.hasPushes()) {
                 to.push(2);

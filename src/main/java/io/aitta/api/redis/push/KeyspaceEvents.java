@@ -10,7 +10,8 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.base.CharMatcher;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
-import io.aitta.api.redis.Databases;
+import io.aitta.api.RoutingTable;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Change;
@@ -31,7 +32,7 @@ import java.util.stream.Collectors;
 public record KeyspaceEvents(String flags) {
     public static final String SETTING = "notify-keyspace-events";
     /** The names of all channels with notifications begin with this. */
-    static final ByteString CHANNEL_PREFIX = ReservedChannels.KEYSPACE;
+    public static final ByteString CHANNEL_PREFIX = ReservedChannels.KEYSPACE;
 
     private static final String ALL_CLASSES = "g$lshzxetda";
     private static final String FLAGS = ALL_CLASSES + "nKEm";
@@ -42,6 +43,12 @@ public record KeyspaceEvents(String flags) {
                 CharMatcher.anyOf(setting.replace("A", ALL_CLASSES)).retainFrom(FLAGS));
     }
 
+    /** The events that a table publishes. */
+    public static KeyspaceEvents ofTable(RoutingTable routing, String table) {
+        String holder = NumberedDatabases.settingsTableOf(routing::hasTable, table);
+        return of(routing.hasTable(holder) ? routing.table(holder).keyspaceEvents() : "");
+    }
+
     /** The names of the tables that publish the event {@code expired}. */
     public static Set<String> tablesAnnouncingExpired(Topology topology) {
         var settings = new HashMap<String, KeyspaceEvents>();
@@ -50,7 +57,8 @@ public record KeyspaceEvents(String flags) {
         }
         return settings.keySet().stream()
                 .filter(table -> {
-                    var events = requireNonNull(settings.get(Databases.settingsTableOf(settings::containsKey, table)));
+                    String holder = NumberedDatabases.settingsTableOf(settings::containsKey, table);
+                    var events = requireNonNull(settings.get(holder));
                     return events.isEnabled() && events.has('x');
                 })
                 .collect(Collectors.toSet());

@@ -1,25 +1,15 @@
 package io.aitta.api.redis.push;
 
-import com.google.protobuf.ByteString;
-import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.Databases;
-import io.aitta.api.redis.RedisServer;
-import io.aitta.api.redis.Request;
-import io.aitta.api.redis.Tasks;
-import io.aitta.api.redis.cluster.RedisQueries;
+import io.aitta.api.Tasks;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.redis.RedisException;
-import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.RedisQuery;
-import io.aitta.proto.v1.RedisReply;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,9 +21,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class KeyspaceNotifications {
     private static final Logger LOG = LoggerFactory.getLogger(KeyspaceNotifications.class);
-    private static final long POLL_MILLIS = 20;
 
-    private final RedisServer.NodeServices node;
+    private final FeedAccess node;
     private final Tasks tasks;
     private final Subscriptions subscriptions;
 
@@ -48,7 +37,7 @@ public final class KeyspaceNotifications {
      */
     private long subscribedEpoch = Long.MAX_VALUE;
 
-    public KeyspaceNotifications(RedisServer.NodeServices node, Tasks tasks, Subscriptions subscriptions) {
+    public KeyspaceNotifications(FeedAccess node, Tasks tasks, Subscriptions subscriptions) {
         this.node = node;
         this.tasks = tasks;
         this.subscriptions = subscriptions;
@@ -66,7 +55,7 @@ public final class KeyspaceNotifications {
         var unwanted = new HashSet<>(tables.keySet());
         long epoch = Long.MAX_VALUE;
         for (var table : subscriptions.wantsKeyspaceEvents() ? routing.tables() : List.<TableRoutes>of()) {
-            var events = Databases.keyspaceEvents(routing, table.name());
+            var events = KeyspaceEvents.ofTable(routing, table.name());
             epoch = table.knownEpoch();
             if (events.isEnabled()) {
                 unwanted.remove(table.id(0));
@@ -77,46 +66,6 @@ public final class KeyspaceNotifications {
         unwanted.forEach(id -> tables.remove(id).feed.close());
         return CompletableFuture.allOf(
                 tables.values().stream().map(table -> table.feed.started).toArray(CompletableFuture[]::new));
-    }
-
-    /**
-     * Completes when every reachable node has this node's topology, and publishes the notifications that it enables.
-     * CONFIG SET waits for this, because a client may change the setting through one node and subscribe through
-     * another.
-     *
-     * @return fails at the request deadline
-     */
-    public static CompletableFuture<Void> awaitAllNodes(Request request) {
-        long epoch = request.services.node().topology().current().getEpoch();
-        var query = RedisQueries.query(request, List.of(ByteString.copyFromUtf8(Long.toString(epoch))));
-        return poll(request, query, request.services.deadline());
-    }
-
-    private static CompletableFuture<Void> poll(Request request, RedisQuery query, long deadlineNanos) {
-        var services = request.services;
-        return RedisQueries.run(request, query, true, Reservation.NONE)
-                .thenCompose(responses -> {
-                    if (responses.stream().allMatch(response -> response.getInteger() == 1)) {
-                        return CompletableFuture.completedFuture(null);
-                    } else if (System.nanoTime() - deadlineNanos > 0) {
-                        throw new RedisException("TRYAGAIN the setting is stored, but not all nodes report the events"
-                                + " yet; 'aitta check' shows what is unavailable");
-                    }
-                    var later = CompletableFuture.delayedExecutor(
-                            POLL_MILLIS, TimeUnit.MILLISECONDS, services.steps().tasks());
-                    return CompletableFuture.completedFuture(null)
-                            .thenComposeAsync(paused -> poll(request, query, deadlineNanos), later);
-                });
-    }
-
-    /**
-     * Responds to the query of {@link #awaitAllNodes}: 1 if this node has at least the topology epoch in the first
-     * argument and all its feeds have started; otherwise 0.
-     */
-    public static RedisReply respond(RedisQueries.Call call) {
-        boolean isInEffect = call.services.routing().now().topology().getEpoch() >= call.integer(1)
-                && call.services.notifications().refresh().isDone();
-        return Replies.integer(isInEffect ? 1 : 0);
     }
 
     public void stopIfUnused() {
@@ -172,7 +121,8 @@ public final class KeyspaceNotifications {
         @Override
         public void changed(List<Change> changes) {
             for (var change : changes) {
-                events.publish(Databases.labelOf(name), change, message -> subscriptions.deliver(name, message));
+                events.publish(
+                        NumberedDatabases.labelOf(name), change, message -> subscriptions.deliver(name, message));
             }
         }
 

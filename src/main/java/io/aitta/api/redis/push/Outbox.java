@@ -3,7 +3,7 @@ package io.aitta.api.redis.push;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.resp.Output;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -26,7 +26,7 @@ public final class Outbox {
 
     private static final int MESSAGE_OVERHEAD_BYTES = 160;
 
-    private record Message(Reply content, int bytes, long afterCommands) {}
+    private record Message(Output content, int bytes, long afterCommands) {}
 
     private final String address;
     private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
@@ -40,13 +40,13 @@ public final class Outbox {
     private volatile long commandsBegun;
     private long repliesWritten;
 
-    public Outbox(String address, Invalidations invalidations) {
+    Outbox(String address, Invalidations invalidations) {
         this.invalidations = invalidations;
         this.address = address;
     }
 
     /** @param bytes the size of the content */
-    public void push(Reply content, int bytes) {
+    public void push(Output content, int bytes) {
         if (isDisconnected) {
             return;
         }
@@ -94,7 +94,7 @@ public final class Outbox {
 
     // ---- for the connection's thread ----------------------------------------------------------------------------
 
-    public void open(Account account, Runnable wakeConnection) {
+    void open(Account account, Runnable wakeConnection) {
         invalidations.chargeTo(account.reserve());
         memory = account.reserve();
         wake = wakeConnection;
@@ -119,7 +119,7 @@ public final class Outbox {
      *
      * @param isBlocked whether the client is in a blocking command, in which case messages do not wait for its reply
      */
-    public @Nullable Reply poll(boolean isBlocked) {
+    public @Nullable Output poll(boolean isBlocked) {
         isWakePending.set(false);
         var invalidation = invalidations.poll();
         if (invalidation != null) {

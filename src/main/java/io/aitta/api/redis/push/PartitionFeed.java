@@ -1,7 +1,6 @@
 package io.aitta.api.redis.push;
 
-import io.aitta.api.redis.RedisServer;
-import io.aitta.api.redis.Tasks;
+import io.aitta.api.Tasks;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
@@ -42,7 +41,7 @@ final class PartitionFeed {
         PRIMARY
     }
 
-    private final RedisServer.NodeServices node;
+    private final FeedAccess node;
     private final Tasks tasks;
     private final PartitionId partition;
     private final Source source;
@@ -60,7 +59,7 @@ final class PartitionFeed {
      * @param onGap called if the binlog no longer has the next changes. The feed then stops until it is started again
      */
     PartitionFeed(
-            RedisServer.NodeServices node,
+            FeedAccess node,
             Tasks tasks,
             PartitionId partition,
             Source source,

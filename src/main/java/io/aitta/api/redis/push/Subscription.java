@@ -1,7 +1,6 @@
 package io.aitta.api.redis.push;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.redis.Client;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.kv.redis.Glob;
 import io.aitta.proto.record.v1.Publication;
@@ -29,7 +28,7 @@ public final class Subscription {
         }
     }
 
-    final Client client;
+    final Recipient client;
     final Kind kind;
     final ByteString name;
     /** The compiled {@link #name}; null unless this is a pattern subscription. */
@@ -41,9 +40,9 @@ public final class Subscription {
      * Whether the subscription has ended from the client's point of view, so that its queued messages are dropped.
      * After UNSUBSCRIBE, that is when the confirmation is written. Confined to the connection's thread.
      */
-    boolean hasEnded;
+    private boolean hasEnded;
 
-    Subscription(Client client, Kind kind, ByteString name, Subscriber reader) {
+    Subscription(Recipient client, Kind kind, ByteString name, Subscriber reader) {
         this.counted = reader.toBuilder()
                 .setKind(Subscriber.Kind.valueOf(kind.name()))
                 .setName(name)
@@ -54,12 +53,17 @@ public final class Subscription {
         this.pattern = kind == Kind.PATTERN ? new Glob(name.toByteArray()) : null;
     }
 
+    /** Drops the messages that are not written yet. Call this on the connection's thread. */
+    public void end() {
+        hasEnded = true;
+    }
+
     int heapBytes() {
         return OVERHEAD_BYTES + counted.getSerializedSize() + (pattern == null ? 0 : name.size() * PATTERN_BYTES);
     }
 
     /** Whether this subscription could match some channel whose name begins with the prefix. */
-    boolean mayMatch(ByteString prefix) {
+    public boolean mayMatch(ByteString prefix) {
         var literal = pattern == null ? name : ByteString.copyFrom(pattern.prefix());
         return literal.startsWith(prefix) || pattern != null && prefix.startsWith(literal);
     }

@@ -5,9 +5,8 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.api.pubsub.SubscriberCounts;
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.push.Subscription.Kind;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;
@@ -60,7 +59,7 @@ public final class Subscriptions {
     }
 
     /** @param reader says which tables the client may read */
-    void add(Client client, Kind kind, ByteString name, Subscriber reader) {
+    public void add(Recipient client, Kind kind, ByteString name, Subscriber reader) {
         if (client.subscriptions(kind).containsKey(name)) {
             return;
         }
@@ -76,7 +75,7 @@ public final class Subscriptions {
         });
     }
 
-    void remove(Subscription subscription) {
+    public void remove(Subscription subscription) {
         subscription.client.subscriptions(subscription.kind).remove(subscription.name);
         counts.ifPresent(all -> all.change(subscription.counted, -1));
         subscription.client.subscriptionMemory().add(-subscription.heapBytes());
@@ -88,11 +87,11 @@ public final class Subscriptions {
     }
 
     /** Removes all subscriptions of a client, and drops their messages that are not written yet. */
-    public void removeAll(Client client) {
+    public void removeAll(Recipient client) {
         for (var kind : Kind.values()) {
             for (var subscription : List.copyOf(client.subscriptions(kind).values())) {
                 remove(subscription);
-                subscription.hasEnded = true;
+                subscription.end();
             }
         }
     }
@@ -100,7 +99,7 @@ public final class Subscriptions {
     /**
      * Completes when all connected nodes have this node's current subscriber counts, which PUBLISH in a script uses.
      */
-    CompletableFuture<?> counted() {
+    public CompletableFuture<?> counted() {
         return counts.isPresent() ? counts.get().announced() : CompletableFuture.completedFuture(null);
     }
 
@@ -115,7 +114,7 @@ public final class Subscriptions {
      * @return the number of clients that were disconnected
      */
     int disconnectFromKeyspace(String table) {
-        var prefixes = ReservedChannels.keyspacePrefixes(Databases.labelOf(table));
+        var prefixes = ReservedChannels.keyspacePrefixes(NumberedDatabases.labelOf(table));
         var clients = Stream.of(Kind.CHANNEL, Kind.PATTERN)
                 .flatMap(kind -> ofKind(kind).values().stream())
                 .flatMap(same -> readers(table, same).stream())
@@ -133,7 +132,7 @@ public final class Subscriptions {
     }
 
     /** Delivers a message only to those subscribers that are in {@code audience}, and returns their number. */
-    public int deliver(String table, Publication message, Predicate<Client> audience) {
+    public int deliver(String table, Publication message, Predicate<Recipient> audience) {
         var receivers = toChannel(table, message);
         if (!message.getSharded()) {
             byte[] channel = message.getChannel().toByteArray();
@@ -178,7 +177,7 @@ public final class Subscriptions {
     }
 
     /** The channels or patterns that have at least one subscriber whose selected table the viewer may read. */
-    Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
+    public Stream<ByteString> names(Kind kind, Predicate<String> viewerMayRead) {
         return ofKind(kind).entrySet().stream()
                 .filter(named -> named.getValue().stream().anyMatch(other -> viewerMayRead.test(other.client.table())))
                 .map(Map.Entry::getKey);

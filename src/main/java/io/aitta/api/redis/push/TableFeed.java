@@ -4,8 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.RedisServer;
-import io.aitta.api.redis.Tasks;
+import io.aitta.api.Tasks;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -42,7 +41,7 @@ final class TableFeed {
     /** Completes when no later write can be missed, or when the feed is closed. */
     final CompletableFuture<Void> started = new CompletableFuture<>();
 
-    private final RedisServer.NodeServices node;
+    private final FeedAccess node;
     private final Tasks tasks;
     private final PartitionFeed.Source source;
     private final Listener listener;
@@ -60,7 +59,7 @@ final class TableFeed {
     private volatile boolean isClosed;
 
     TableFeed(
-            RedisServer.NodeServices node,
+            FeedAccess node,
             Tasks tasks,
             TableRoutes table,
             PartitionFeed.Source source,

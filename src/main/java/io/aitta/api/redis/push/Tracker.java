@@ -6,8 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Databases;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.security.Role;
 import java.util.HashSet;
@@ -33,7 +32,7 @@ public final class Tracker {
         BCAST
     }
 
-    final Client client;
+    final Recipient client;
     public final Mode mode;
     final Reservation memory;
     /** The keys that the client may have cached. Empty in BCAST mode. */
@@ -43,13 +42,13 @@ public final class Tracker {
 
     /** Gets the invalidations: the client itself, unless it has chosen another with REDIRECT. */
     @SuppressWarnings("NullAway.Init") // Tracking.start sets it.
-    volatile Client receiver;
+    volatile Recipient receiver;
     /** The client id that was given with REDIRECT; 0 without REDIRECT. */
-    volatile long redirectId;
+    private volatile long redirectId;
     /** Whether an invalidation was lost because the receiver had disconnected. */
-    volatile boolean isRedirectBroken;
+    private volatile boolean isRedirectBroken;
     /** Whether CLIENT CACHING applies to the next command. Confined to the connection's thread. */
-    boolean hasCachingChoice;
+    private boolean hasCachingChoice;
 
     /** The keys of reads whose replies are not written yet. Their memory is charged to the commands that read them. */
     private final Multiset<ByteString> reading = HashMultiset.create();
@@ -63,10 +62,33 @@ public final class Tracker {
 
     private boolean isClosed;
 
-    Tracker(Client client, Mode mode) {
+    public Tracker(Recipient client, Mode mode) {
         this.client = client;
         this.mode = mode;
         memory = client.trackingMemory();
+    }
+
+    public long redirectId() {
+        return redirectId;
+    }
+
+    public boolean isRedirectBroken() {
+        return isRedirectBroken;
+    }
+
+    /** @param id the client id that was given with REDIRECT; 0 without REDIRECT */
+    public void setRedirect(long id) {
+        redirectId = id;
+        isRedirectBroken = false;
+    }
+
+    /** A copy of the key prefixes of BCAST mode. Call this on the connection's thread. */
+    public List<ByteString> prefixes() {
+        return List.copyOf(prefixes);
+    }
+
+    public boolean hasCachingChoice() {
+        return hasCachingChoice;
     }
 
     public void setHasCachingChoice(boolean hasCachingChoice) {
@@ -84,7 +106,8 @@ public final class Tracker {
     List<TableRoutes> wantedTables(RoutingTable routing) {
         String selected = client.table();
         if (mode == Mode.BCAST) {
-            tableNames.addAll(Databases.TABLES.contains(selected) ? Databases.TABLES : List.of(selected));
+            tableNames.addAll(
+                    NumberedDatabases.TABLES.contains(selected) ? NumberedDatabases.TABLES : List.of(selected));
         }
         return (mode == Mode.BCAST ? tableNames : Set.of(selected))
                 .stream()

@@ -4,12 +4,7 @@ import com.google.common.collect.MultimapBuilder;
 import com.google.common.collect.SetMultimap;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Command;
-import io.aitta.api.redis.RedisServer;
-import io.aitta.api.redis.Request;
-import io.aitta.api.redis.Step;
-import io.aitta.api.redis.Tasks;
+import io.aitta.api.Tasks;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.security.Role;
@@ -21,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,7 +43,7 @@ public final class Tracking {
     /** The heap size of a key's entries in {@link #readers} and {@link Tracker#keys}. */
     private static final int KEY_OVERHEAD_BYTES = 320;
 
-    private final RedisServer.NodeServices node;
+    private final FeedAccess node;
     private final Tasks tasks;
     private final long maxBytes;
 
@@ -59,10 +55,11 @@ public final class Tracking {
 
     private long bytes;
 
-    public Tracking(RedisServer.NodeServices node, Tasks tasks) {
+    /** @param memoryLimit the node's memory budget in bytes, of which the tracked keys may take an eighth */
+    public Tracking(FeedAccess node, Tasks tasks, long memoryLimit) {
         this.node = node;
         this.tasks = tasks;
-        maxBytes = node.admission().memory().limit() / 8;
+        maxBytes = memoryLimit / 8;
     }
 
     /**
@@ -70,7 +67,7 @@ public final class Tracking {
      *
      * @param prefixes the key prefixes to add to the tracker, in BCAST mode
      */
-    synchronized CompletableFuture<Void> start(Tracker tracker, Client receiver, List<ByteString> prefixes) {
+    public synchronized CompletableFuture<Void> start(Tracker tracker, Recipient receiver, List<ByteString> prefixes) {
         tracker.addPrefixes(prefixes);
         tracker.receiver = receiver;
         boolean isLate = tracker.mode == Tracker.Mode.BCAST && !broadcasts.add(tracker);
@@ -80,7 +77,7 @@ public final class Tracking {
     }
 
     /** Turns tracking off, if it is on. Called on the connection's thread. */
-    public void stop(Client client) {
+    public void stop(Recipient client) {
         var tracker = client.tracker();
         if (tracker != null) {
             client.setTracker(null);
@@ -101,23 +98,13 @@ public final class Tracking {
     // ---- commands -----------------------------------------------------------------------------------------------
 
     /**
-     * Registers the keys of a command that was planned and has not started, if the client may cache its reply.
+     * Registers the keys of a read that has not started, and whose reply the client may cache.
      *
-     * @param repliedBy the request whose reply will have the result: the command itself, or EXEC
+     * @return must be run when the reply is written
      */
-    public void beforeRead(Request command, Request repliedBy) {
-        var tracker = command.client.tracker();
-        if (tracker == null || command.command.right() != Command.Right.READ || !tracker.tracksNextRead()) {
-            return;
-        }
-        var keys = command.command.keysOf(command).stream().map(command::bytes).toList();
-        if (!keys.isEmpty()) {
-            register(tracker, command.table(), keys);
-            if (repliedBy.afterReply().isEmpty()) {
-                repliedBy.setAfterReply(new ArrayList<>(2));
-            }
-            repliedBy.afterReply().add(() -> replied(tracker, keys));
-        }
+    public Runnable beforeRead(Tracker tracker, TableRoutes table, List<ByteString> keys) {
+        register(tracker, table, keys);
+        return () -> replied(tracker, keys);
     }
 
     private synchronized void register(Tracker tracker, TableRoutes routes, List<ByteString> keys) {
@@ -143,24 +130,17 @@ public final class Tracking {
     }
 
     /**
-     * Completes when the invalidations that these steps have caused are in the outboxes of this node's clients, so that
-     * a client with a cache reads its own writes. That takes at most about {@link #MAX_LAG}.
+     * Completes when the invalidations that these writes have caused are in the outboxes of this node's clients, so
+     * that a client with a cache reads its own writes. That takes at most about {@link #MAX_LAG}.
      *
      * @return null if there is nothing to wait for
      */
-    public @Nullable CompletableFuture<?> invalidated(Client writer, List<Step> steps) {
-        if (writer.tracker() == null) {
-            return null;
-        }
-        var waits = steps.stream()
-                .flatMap(step -> step.written().stream())
-                .map(this::reached)
-                .filter(wait -> !wait.isDone())
-                .toArray(CompletableFuture[]::new);
+    public @Nullable CompletableFuture<?> invalidated(Stream<LogPosition> writes) {
+        var waits = writes.map(this::reached).filter(wait -> !wait.isDone()).toArray(CompletableFuture[]::new);
         return waits.length == 0 ? null : CompletableFuture.allOf(waits);
     }
 
-    private synchronized CompletableFuture<Void> reached(Step.Position position) {
+    private synchronized CompletableFuture<Void> reached(LogPosition position) {
         var table = tables.get(position.partition().sibling(0));
         if (table == null || table.hasReached(position)) {
             return CompletableFuture.completedFuture(null);
@@ -256,7 +236,7 @@ public final class Tracking {
     }
 
     /** A client's write whose reply is held back until the feed has reached the write's log position. */
-    private record Wait(Step.Position position, CompletableFuture<Void> done) {}
+    private record Wait(LogPosition position, CompletableFuture<Void> done) {}
 
     /** A table that is followed, and the clients that may have cached its keys. */
     private final class Table implements TableFeed.Listener {
@@ -313,7 +293,7 @@ public final class Tracking {
             }
         }
 
-        boolean hasReached(Step.Position position) {
+        boolean hasReached(LogPosition position) {
             return reached.getOrDefault(position.partition(), 0L) >= position.index();
         }
 

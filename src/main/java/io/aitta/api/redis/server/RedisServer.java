@@ -1,38 +1,36 @@
-package io.aitta.api.redis;
+package io.aitta.api.redis.server;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.api.AdmissionControl;
-import io.aitta.api.Call;
 import io.aitta.api.RequestRecorder;
-import io.aitta.api.Routing;
-import io.aitta.api.TopologySource;
-import io.aitta.api.pubsub.Broadcaster;
-import io.aitta.api.pubsub.PubSub;
-import io.aitta.api.redis.cluster.ClusterListener;
-import io.aitta.api.redis.cluster.IsolationCheck;
-import io.aitta.api.redis.commands.Monitors;
-import io.aitta.api.redis.commands.SizeCommand;
+import io.aitta.api.Tasks;
+import io.aitta.api.redis.Client;
+import io.aitta.api.redis.Clients;
+import io.aitta.api.redis.CommandDispatcher;
+import io.aitta.api.redis.Connection;
+import io.aitta.api.redis.Monitors;
+import io.aitta.api.redis.NodeServices;
+import io.aitta.api.redis.Permissions;
+import io.aitta.api.redis.Services;
+import io.aitta.api.redis.Statistics;
+import io.aitta.api.redis.Steps;
+import io.aitta.api.redis.Waiter;
+import io.aitta.api.redis.commands.CommandTable;
+import io.aitta.api.redis.push.FeedAccess;
 import io.aitta.api.redis.push.KeyspaceNotifications;
 import io.aitta.api.redis.push.Subscriptions;
 import io.aitta.api.redis.push.Tracking;
 import io.aitta.api.redis.socket.RoundEventLoop;
 import io.aitta.api.redis.socket.Sockets;
 import io.aitta.api.redis.socket.TlsHandlers;
-import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.HostPort;
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.SentinelSettings;
-import io.aitta.metrics.Metrics;
-import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.watch.ChangeAccess;
-import io.aitta.proto.v1.Admin;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Principal;
 import io.aitta.security.Tls;
@@ -51,7 +49,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 
@@ -94,36 +91,6 @@ public final class RedisServer {
     }
 
     /**
-     * The parts of the node that the port needs, and its time limits.
-     *
-     * @param admission limits the requests in flight across all ports, and provides the per-request limits
-     * @param deadline the maximum duration of one command
-     * @param authenticationTimeout the time after which a connection is closed if its client must authenticate but has
-     *     not
-     */
-    public record NodeServices(
-            NodeId self,
-            PartitionAccess partitions,
-            ChangeAccess changes,
-            PubSub pubSub,
-            ScriptRegistry scripts,
-            Cursors cursors,
-            Function<Call, Admin> admin,
-            Routing routing,
-            AdmissionControl admission,
-            Metrics metrics,
-            Duration deadline,
-            Duration authenticationTimeout) {
-        public Broadcaster broadcaster() {
-            return pubSub.broadcaster();
-        }
-
-        public TopologySource topology() {
-            return routing.topology();
-        }
-    }
-
-    /**
      * Opens the port.
      *
      * @return the open port; fails with a {@link ConfigException} that says why the port cannot be opened
@@ -140,6 +107,7 @@ public final class RedisServer {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
+        var feeds = new FeedAccess(node.routing(), node.partitions(), node.changes(), node.deadline());
         var services = new Services(
                 node,
                 new Permissions(protection),
@@ -148,10 +116,9 @@ public final class RedisServer {
                 node.scripts(),
                 new Steps(node.partitions(), node.routing(), tasks),
                 subscriptions,
-                new KeyspaceNotifications(node, tasks, subscriptions),
-                new Tracking(node, tasks),
+                new KeyspaceNotifications(feeds, tasks, subscriptions),
+                new Tracking(feeds, tasks, node.admission().memory().limit()),
                 new Monitors(),
-                new SizeCommand(settings.estimateDbsize()),
                 new Statistics(node.metrics().replicas()));
         var sentinelServices = services.forSentinelPort();
         ClusterListener.start(services, sentinelServices.subscriptions(), tasks);
@@ -178,10 +145,11 @@ public final class RedisServer {
                             },
                             system.executionContext());
         }
-        var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
+        var commands = new CommandTable(settings.estimateDbsize());
+        var dispatch = new CommandDispatcher(commands.all(), services, new RequestRecorder(node.metrics()));
         var sockets = new Sockets(system);
         var forData = new Listener(sockets, host, protection, dispatch, services, false, settings.learnerReads());
-        var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel(), sentinelServices, dispatch);
+        var sentinelDispatch = new CommandDispatcher(CommandTable.ofSentinel().all(), sentinelServices, dispatch);
         var forSentinel = new Listener(sockets, host, protection, sentinelDispatch, sentinelServices, true, false);
         boolean hasOneSide = settings.externalListener().isEmpty();
         var bindings = new ConcurrentHashMap<Port, InetSocketAddress>();
@@ -194,7 +162,7 @@ public final class RedisServer {
     }
 
     /** The port needs Netty 4.2, but an application that embeds a node may have chosen a gRPC that contains 4.1. */
-    static void requireNetty(ClassLoader classPath) {
+    public static void requireNetty(ClassLoader classPath) {
         try {
             Class.forName("io.grpc.netty.shaded.io.netty.channel.IoEventLoop", false, classPath);
         } catch (ClassNotFoundException tooOld) {
@@ -254,7 +222,7 @@ public final class RedisServer {
             services.permissions().authenticateImplicitly(client);
             String self = services.node().self().value();
             if (learnerReads && !services.routing().now().isInVoterZones(self, PartitionId.META.table())) {
-                client.readLevel = ReadLevel.EVENTUAL;
+                client.setReadLevel(ReadLevel.EVENTUAL);
             }
             var account = services.node()
                     .admission()

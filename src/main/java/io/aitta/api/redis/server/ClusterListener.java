@@ -1,9 +1,16 @@
-package io.aitta.api.redis.cluster;
+package io.aitta.api.redis.server;
 
+import io.aitta.api.Tasks;
 import io.aitta.api.pubsub.Broadcaster;
+import io.aitta.api.redis.ClientCommands;
+import io.aitta.api.redis.RedisQueries;
 import io.aitta.api.redis.Services;
-import io.aitta.api.redis.Tasks;
+import io.aitta.api.redis.commands.NotificationsQuery;
+import io.aitta.api.redis.commands.PubSubCommands;
+import io.aitta.api.redis.commands.Sentinel;
+import io.aitta.api.redis.commands.WaitCommand;
 import io.aitta.api.redis.push.Subscriptions;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.RedisQuery;
 import io.aitta.proto.v1.RedisReply;
@@ -40,7 +47,17 @@ public record ClusterListener(Services services) implements Broadcaster.Listener
 
     @Override
     public Optional<RedisReply> respond(RedisQuery query) {
-        return RedisQueries.respondToPeer(services, query);
+        return RedisQueries.respondToPeer(services, query, ClusterListener::respondByName);
+    }
+
+    private static RedisReply respondByName(RedisQueries.Call call) {
+        return switch (call.text(0)) {
+            case "client" -> ClientCommands.respond(call);
+            case "pubsub" -> PubSubCommands.respond(call);
+            case "wait", "waitaof" -> WaitCommand.respond(call);
+            case "config" -> NotificationsQuery.respond(call);
+            default -> throw new RedisException("ERR another node does not know the command '" + call.text(0) + "'");
+        };
     }
 
     /**

@@ -1,4 +1,4 @@
-package io.aitta.api.redis.cluster;
+package io.aitta.api.redis.server;
 
 import io.aitta.api.redis.Services;
 import java.time.Duration;

@@ -1,10 +1,6 @@
-package io.aitta.api.redis.commands;
+package io.aitta.api.redis;
 
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Databases;
-import io.aitta.api.redis.Plan;
-import io.aitta.api.redis.Reply;
-import io.aitta.api.redis.Request;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.security.Role;
 import java.time.Instant;
 import java.util.HexFormat;
@@ -62,7 +58,7 @@ public final class Monitors {
                 "%d.%06d [%s %s]",
                 now.getEpochSecond(),
                 now.getNano() / 1000,
-                Databases.labelOf(request.client.table()),
+                NumberedDatabases.labelOf(request.client.table()),
                 request.client.address));
         for (int i = 0; i < request.size() && line.length() < MAX_LINE_CHARS; i++) {
             line.append(" \"");

@@ -1,12 +1,13 @@
-package io.aitta.api.redis.cluster;
+package io.aitta.api.redis.commands;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.RedisQueries;
+import io.aitta.api.redis.RedisQueries.Call;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.api.redis.cluster.RedisQueries.Call;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
@@ -94,7 +95,7 @@ public final class WaitCommand {
             return;
         }
         readTargets()
-                .thenCompose(read -> RedisQueries.run(request, query, true, Reservation.NONE))
+                .thenCompose(read -> RedisQueries.run(request, query, WaitCommand::respond, true, Reservation.NONE))
                 .whenComplete((responses, failure) -> {
                     if (failure != null) {
                         finished.completeExceptionally(failure);
@@ -139,7 +140,7 @@ public final class WaitCommand {
     }
 
     /** The applied index of this node's replica of each partition that the arguments name. */
-    static RedisReply respond(Call call) {
+    public static RedisReply respond(Call call) {
         var indexes = Replies.array();
         for (int i = 1; i < call.size(); i++) {
             long index = call.services.node().partitions().localAppliedIndex(PartitionId.parse(call.text(i)));

@@ -1,10 +1,6 @@
-package io.aitta.api.redis.commands;
+package io.aitta.api.redis;
 
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.Plan;
-import io.aitta.api.redis.Reply;
-import io.aitta.api.redis.Request;
-import io.aitta.api.redis.Step;
 import io.aitta.kv.LogClock;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;

@@ -1,16 +1,17 @@
-package io.aitta.api.redis.cluster;
+package io.aitta.api.redis.commands;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.cluster.ClusterView.Member;
-import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.api.redis.push.Subscriptions;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Publication;
@@ -32,9 +33,6 @@ import java.util.stream.Stream;
  * its firewall may block. Thread-safe.
  */
 public final class Sentinel {
-    /** The mode and the role that the Sentinel port reports. */
-    public static final String MODE = "sentinel";
-
     private static final String ALIAS = "mymaster";
 
     /** The clients that are told the same address for a master name. */
@@ -46,13 +44,13 @@ public final class Sentinel {
     private final Map<Audience, Member> announced = new HashMap<>();
 
     /** @param subscriptions the subscriptions of the Redis port and those of the Sentinel port */
-    Sentinel(Routing tables, List<Subscriptions> subscriptions) {
+    public Sentinel(Routing tables, List<Subscriptions> subscriptions) {
         this.tables = tables;
         this.subscriptions = subscriptions;
     }
 
     /** Publishes +switch-master to this node's subscribers, for each master that has changed since the last call. */
-    synchronized void announce() {
+    public synchronized void announce() {
         var routing = tables.now();
         announced.keySet().removeIf(known -> !routing.hasTable(tableOf(known.name())));
         names(routing).forEach(name -> {
@@ -74,7 +72,9 @@ public final class Sentinel {
                     .setChannel(ReservedChannels.SWITCH_MASTER)
                     .setPayload(ByteString.copyFromUtf8(text));
             subscriptions.forEach(ofPort -> ofPort.deliver(
-                    Subscriptions.NO_TABLE, message.build(), client -> client.isExternal == to.isExternal()));
+                    Subscriptions.NO_TABLE,
+                    message.build(),
+                    recipient -> recipient instanceof Client client && client.isExternal == to.isExternal()));
         }
     }
 
@@ -92,7 +92,7 @@ public final class Sentinel {
     /** ROLE on the Sentinel port. */
     public static Plan role(Request request) {
         var routing = request.services.routing().now();
-        return Reply.lazy(() -> Reply.of(List.of(MODE, names(routing).toList())));
+        return Reply.lazy(() -> Reply.of(List.of(ReplicationView.SENTINEL_MODE, names(routing).toList())));
     }
 
     /** The Sentinel section of INFO, which only the Sentinel port has. */
@@ -101,7 +101,7 @@ public final class Sentinel {
         long sentinels = others(request, routing).count() + 1;
         var masters = new LinkedHashMap<String, Object>();
         names(routing).forEach(name -> {
-            var view = ReplicationView.of(request, routing, tableOf(name));
+            var view = request.replication(routing, tableOf(name));
             if (view.master() != null) {
                 masters.put(
                         "master" + masters.size(),
@@ -129,7 +129,7 @@ public final class Sentinel {
                         .map(name -> master(request, routing, name))
                         .toList()));
             case "GET-MASTER-ADDR-BY-NAME" -> {
-                ServerCommands.requireSize(request, 3);
+                request.requireSize(3);
                 if (!routing.hasTable(tableOf(request.text(2)))) {
                     yield Reply.NIL_ARRAY;
                 }
@@ -168,12 +168,12 @@ public final class Sentinel {
 
     /** The view of the master name in the request. Throws if there is no such table, or no reachable voter. */
     private static ReplicationView view(Request request, RoutingTable routing) {
-        ServerCommands.requireSize(request, 3);
+        request.requireSize(3);
         String table = tableOf(request.text(2));
         if (table.startsWith("_") || !routing.hasTable(table)) {
             throw new RedisException("ERR No such master with that name");
         }
-        var view = ReplicationView.of(request, routing, table);
+        var view = request.replication(routing, table);
         if (view.master() == null) {
             throw new RedisException("NOQUORUM no voter of the table '" + table + "' can be reached");
         }
@@ -213,7 +213,7 @@ public final class Sentinel {
     }
 
     private static Map<String, String> master(Request request, RoutingTable routing, String name) {
-        var view = ReplicationView.of(request, routing, tableOf(name));
+        var view = request.replication(routing, tableOf(name));
         long others = others(request, routing).count();
         var fields = instance(name, view.knownMaster(), routing.isCutOff() ? "s_down,master" : "master");
         fields.put("role-reported", "master");
@@ -240,7 +240,7 @@ public final class Sentinel {
     private static Plan failover(Request request, RoutingTable routing) {
         var services = request.services;
         var master = view(request, routing).knownMaster();
-        String table = Databases.settingsTableOf(routing, tableOf(request.text(2)));
+        String table = NumberedDatabases.settingsTableOf(routing::hasTable, tableOf(request.text(2)));
         services.permissions().require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
         int partition = routing.table(table).slots().partitionOfSlot(0);
         String target = routing.table(table).replicasOf(partition).stream()

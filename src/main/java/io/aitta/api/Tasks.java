@@ -1,4 +1,4 @@
-package io.aitta.api.redis;
+package io.aitta.api;
 
 import java.time.Duration;
 import java.util.concurrent.Executor;

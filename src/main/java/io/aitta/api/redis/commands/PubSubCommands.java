@@ -1,24 +1,19 @@
-package io.aitta.api.redis.push;
+package io.aitta.api.redis.commands;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.Plan;
+import io.aitta.api.redis.RedisQueries;
+import io.aitta.api.redis.RedisQueries.Call;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.api.redis.cluster.RedisQueries;
-import io.aitta.api.redis.cluster.RedisQueries.Call;
-import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.push.KeyspaceEvents;
 import io.aitta.api.redis.push.Subscription.Kind;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Publications;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.Publication;
-import io.aitta.proto.record.v1.Subscriber;
 import io.aitta.proto.v1.RedisReply;
-import io.aitta.security.AccessDenied;
-import io.aitta.security.Role;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -55,7 +50,7 @@ public final class PubSubCommands {
         var services = request.services;
         request.from(1).forEach(Publications::channel);
         return new Plan.Async(() -> {
-            var reader = readerOf(request);
+            var reader = request.reader();
             var confirmations = new ArrayList<Reply>();
             for (var name : request.from(1)) {
                 services.subscriptions().add(request.client, kind, name, reader);
@@ -85,23 +80,6 @@ public final class PubSubCommands {
         });
     }
 
-    /** Describes which tables the client may read now, including numbered databases that do not exist yet. */
-    public static Subscriber readerOf(Request request) {
-        var reader = Subscriber.newBuilder();
-        try {
-            request.client.authenticatedCaller().requireEverywhere(Role.READ_ONLY);
-            reader.setReadsAllTables(true);
-        } catch (AccessDenied onlySome) {
-            Stream.concat(
-                            Databases.TABLES.stream(),
-                            request.routes().tables().stream().map(TableRoutes::name))
-                    .distinct()
-                    .filter(table -> request.client.may(Role.READ_ONLY, table))
-                    .forEach(reader::addTables);
-        }
-        return reader.build();
-    }
-
     public static Plan unsubscribe(Request request, Kind kind) {
         var own = request.client.subscriptions(kind);
         var replies = new ArrayList<Reply>();
@@ -109,7 +87,7 @@ public final class PubSubCommands {
             var subscription = own.get(name);
             if (subscription != null) {
                 request.services.subscriptions().remove(subscription);
-                replies.add(to -> subscription.hasEnded = true);
+                replies.add(to -> subscription.end());
             }
             replies.add(confirmation(request, kind, Reply.bulk(name)));
         }
@@ -135,9 +113,10 @@ public final class PubSubCommands {
             case "NUMSUB" -> countSubscribers(request, false);
             case "SHARDNUMSUB" -> countSubscribers(request, true);
             case "NUMPAT" -> {
-                ServerCommands.requireSize(request, 2);
+                request.requireSize(2);
                 yield RedisQueries.plan(
                         request,
+                        PubSubCommands::respond,
                         responses -> Reply.integer(distinctNames(responses).count()));
             }
             default -> throw request.unknownSubcommand();
@@ -151,6 +130,7 @@ public final class PubSubCommands {
         var pattern = request.size() == 3 ? new Glob(request.raw(2)) : Glob.ALL;
         return RedisQueries.plan(
                 request,
+                PubSubCommands::respond,
                 responses -> Reply.lazy(() -> Reply.bulks(distinctNames(responses)
                         .filter(name -> pattern.matches(name.toByteArray()))
                         .toList())));

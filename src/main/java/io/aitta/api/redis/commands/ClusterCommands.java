@@ -1,11 +1,12 @@
-package io.aitta.api.redis.cluster;
+package io.aitta.api.redis.commands;
 
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.cluster.ClusterView.Member;
 import io.aitta.api.redis.cluster.ClusterView.Range;
-import io.aitta.api.redis.commands.ServerCommands;
+import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.redis.RedisException;
 import java.util.LinkedHashMap;
@@ -27,10 +28,10 @@ public final class ClusterCommands {
     public static Plan cluster(Request request) {
         String subcommand = request.word(1);
         if (subcommand.equals("KEYSLOT")) {
-            ServerCommands.requireSize(request, 3);
+            request.requireSize(3);
             return Reply.integer(KeyHash.slotOf(request.raw(2)));
         }
-        if (!ReplicationView.of(request).isCluster()) {
+        if (!request.replication().isCluster()) {
             // Clients detect a non-cluster server by this exact text, so it cannot mention the table's Redis mode.
             throw new RedisException("ERR This instance has cluster support disabled");
         }
@@ -57,7 +58,7 @@ public final class ClusterCommands {
                     case "MYID" -> Reply.bulk(ClusterView.nameOf(self));
                     default -> throw request.unknownSubcommand();
                 };
-        ServerCommands.requireSize(request, 2);
+        request.requireSize(2);
         if (CLUSTER_MODE_SUBCOMMANDS.contains(subcommand)) {
             request.client.setFollowsRedirects(true);
         }

@@ -1,11 +1,9 @@
-package io.aitta.api.redis.push;
+package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.Plan;
-import io.aitta.api.redis.Reply;
-import io.aitta.api.redis.Request;
+import io.aitta.api.redis.push.Tracker;
 import io.aitta.api.redis.push.Tracker.Mode;
+import io.aitta.api.redis.push.Tracking;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
@@ -14,14 +12,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The subcommands of CLIENT for client-side caching: see {@link Tracking}. */
-public final class TrackingCommands {
+/** The subcommands of CLIENT for client-side caching, and its part in other commands: see {@link Tracking}. */
+final class TrackingCommands {
     private TrackingCommands() {}
 
     /** TRACKING ON | OFF [REDIRECT id] [PREFIX prefix ..] [BCAST] [OPTIN] [OPTOUT]. */
-    public static Plan tracking(Request request) {
+    static Plan tracking(Request request) {
         if (request.size() < 3) {
             throw request.wrongSubcommandArity();
         }
@@ -105,14 +104,13 @@ public final class TrackingCommands {
                         tracker,
                         receiver == null ? client : receiver,
                         isForAllKeys ? List.of(ByteString.EMPTY) : prefixes);
-        tracker.redirectId = receiver == null ? 0 : receiver.id;
-        tracker.isRedirectBroken = false;
+        tracker.setRedirect(receiver == null ? 0 : receiver.id);
         client.setTracker(tracker);
         return new Plan.Async(() -> started.thenApply(done -> Reply.OK));
     }
 
     /** CACHING YES | NO. */
-    public static Plan caching(Request request) {
+    static Plan caching(Request request) {
         var tracker = request.client.tracker();
         if (tracker == null) {
             throw new RedisException("ERR CLIENT CACHING can be called only when the client is in tracking mode with"
@@ -128,27 +126,27 @@ public final class TrackingCommands {
             throw new RedisException("ERR CLIENT CACHING " + request.word(2)
                     + " is only valid when tracking is enabled in " + needed + " mode.");
         }
-        tracker.hasCachingChoice = true;
+        tracker.setHasCachingChoice(true);
         return Reply.OK;
     }
 
     /** The reply to GETREDIR: -1 without tracking, 0 without REDIRECT. */
-    public static long redirectOf(Client client) {
+    static long redirectOf(Client client) {
         var tracker = client.tracker();
-        return tracker == null ? -1 : tracker.redirectId;
+        return tracker == null ? -1 : tracker.redirectId();
     }
 
     /** TRACKINGINFO. */
-    public static Plan info(Client client) {
+    static Plan info(Client client) {
         var tracker = client.tracker();
         var flags = new ArrayList<>(List.of(tracker == null ? "off" : "on"));
         if (tracker != null && tracker.mode != Mode.DEFAULT) {
             flags.add(tracker.mode.name().toLowerCase(Locale.ROOT));
         }
-        if (tracker != null && tracker.hasCachingChoice) {
+        if (tracker != null && tracker.hasCachingChoice()) {
             flags.add(tracker.mode == Mode.OPTIN ? "caching-yes" : "caching-no");
         }
-        if (tracker != null && tracker.isRedirectBroken) {
+        if (tracker != null && tracker.isRedirectBroken()) {
             flags.add("broken_redirect");
         }
         var info = new LinkedHashMap<String, Object>();
@@ -157,15 +155,44 @@ public final class TrackingCommands {
             flags.forEach(to::bulk);
         });
         info.put("redirect", redirectOf(client));
-        info.put("prefixes", Reply.bulks(tracker == null ? List.of() : List.copyOf(tracker.prefixes)));
+        info.put("prefixes", Reply.bulks(tracker == null ? List.of() : tracker.prefixes()));
         return Reply.of(info);
     }
 
     /** The letters that describe tracking in the {@code flags} field of CLIENT LIST. */
-    public static String flagsOf(Client client) {
+    static String flagsOf(Client client) {
         var tracker = client.tracker();
         return tracker == null
                 ? ""
-                : "t" + (tracker.isRedirectBroken ? "R" : "") + (tracker.mode == Mode.BCAST ? "B" : "");
+                : "t" + (tracker.isRedirectBroken() ? "R" : "") + (tracker.mode == Mode.BCAST ? "B" : "");
+    }
+
+    // ---- around other commands ----------------------------------------------------------------------------------
+
+    /**
+     * Registers the keys of a command that was planned and has not started, if the client may cache its reply.
+     *
+     * @param repliedBy the request whose reply will have the result: the command itself, or EXEC
+     */
+    static void beforeRead(Request command, Request repliedBy) {
+        var tracker = command.client.tracker();
+        if (tracker == null || command.command.right() != Command.Right.READ || !tracker.tracksNextRead()) {
+            return;
+        }
+        var keys = command.command.keysOf(command).stream().map(command::bytes).toList();
+        if (!keys.isEmpty()) {
+            Runnable replied = command.services.tracking().beforeRead(tracker, command.table(), keys);
+            if (repliedBy.afterReply.isEmpty()) {
+                repliedBy.afterReply = new ArrayList<>(2);
+            }
+            repliedBy.afterReply.add(replied);
+        }
+    }
+
+    /** See {@link Tracking#invalidated}. Null if the writer has no cache, or there is nothing to wait for. */
+    static @Nullable CompletableFuture<?> invalidated(Services services, Client writer, List<Step> steps) {
+        return writer.tracker() == null
+                ? null
+                : services.tracking().invalidated(steps.stream().flatMap(step -> step.written.stream()));
     }
 }

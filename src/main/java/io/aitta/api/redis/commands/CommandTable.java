@@ -1,20 +1,17 @@
-package io.aitta.api.redis;
+package io.aitta.api.redis.commands;
 
+import io.aitta.api.redis.ClientCommands;
+import io.aitta.api.redis.Command;
 import io.aitta.api.redis.Command.Handler;
 import io.aitta.api.redis.Command.Right;
-import io.aitta.api.redis.cluster.ClusterCommands;
-import io.aitta.api.redis.cluster.ReplicationView;
-import io.aitta.api.redis.cluster.Sentinel;
-import io.aitta.api.redis.commands.AclCommands;
-import io.aitta.api.redis.commands.BlockingCommands;
-import io.aitta.api.redis.commands.HashScans;
-import io.aitta.api.redis.commands.Monitors;
-import io.aitta.api.redis.commands.ScanCommands;
-import io.aitta.api.redis.commands.ServerCommands;
-import io.aitta.api.redis.commands.SizeCommand;
-import io.aitta.api.redis.commands.SlowLogCommands;
-import io.aitta.api.redis.commands.TimeCommand;
-import io.aitta.api.redis.push.PubSubCommands;
+import io.aitta.api.redis.CommandPlanner;
+import io.aitta.api.redis.ConnectionCommands;
+import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Monitors;
+import io.aitta.api.redis.Reply;
+import io.aitta.api.redis.ScriptCommands;
+import io.aitta.api.redis.TimeCommand;
+import io.aitta.api.redis.TransactionCommands;
 import io.aitta.api.redis.push.Subscription;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommands;
@@ -50,7 +47,8 @@ public final class CommandTable {
 
     private final Map<String, Command> commands = new TreeMap<>();
 
-    CommandTable() {
+    /** @param estimatesDbsize whether DBSIZE replies with the estimate of a large table, instead of scanning it */
+    public CommandTable(boolean estimatesDbsize) {
         for (var data : DataCommands.all()) {
             var right = data.isRead() ? Right.READ : Right.WRITE;
             if (data.mayBlock()) {
@@ -58,7 +56,7 @@ public final class CommandTable {
                         data.name(), data.arity(), right, data.keys(), request -> BlockingCommands.plan(request, data));
             } else if (data.access() == DataCommand.Access.ADMIN) {
                 add(data.name(), data.arity(), right, data.keys(), request -> {
-                    request.services.permissions().requireAdmin(request, request.client.table);
+                    request.services.permissions().requireAdmin(request, request.client.table());
                     return CommandPlanner.plan(request, data);
                 });
             } else {
@@ -73,7 +71,7 @@ public final class CommandTable {
         add("script", -2, Right.READ, Keys.NONE, ScriptCommands::plan);
 
         // Scans.
-        addExclusive("dbsize", 1, Right.READ, Keys.TABLE, SizeCommand::dbsize);
+        addExclusive("dbsize", 1, Right.READ, Keys.TABLE, new SizeCommand(estimatesDbsize)::plan);
         add("hscan", -3, Right.READ, Keys.ONE, HashScans::scan);
         addExclusive("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
         addExclusive("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);
@@ -125,7 +123,7 @@ public final class CommandTable {
         add("command", -1, Right.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
         add("flushall", -1, Right.WRITE, Keys.TABLE, Databases::flushAll);
         add("monitor", 1, Right.ANY_TOKEN, Keys.NONE, Monitors::monitor);
-        add("role", 1, Right.ANY_TOKEN, Keys.NONE, ReplicationView::role);
+        add("role", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::role);
         addExclusive("sentinel", -2, Right.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
         addExclusive("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
         addExclusive("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
@@ -138,8 +136,8 @@ public final class CommandTable {
     }
 
     /** The commands of the Sentinel port. As in Redis Sentinel, none of them accesses keys. */
-    static CommandTable ofSentinel() {
-        var table = new CommandTable();
+    public static CommandTable ofSentinel() {
+        var table = new CommandTable(false);
         table.commands.keySet().retainAll(SENTINEL_COMMANDS);
         table.add("role", 1, Right.ANY_TOKEN, Keys.NONE, Sentinel::role);
         return table;

@@ -1,16 +1,7 @@
-package io.aitta.api.redis.cluster;
+package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.redis.Client;
-import io.aitta.api.redis.ClientCommands;
-import io.aitta.api.redis.Plan;
-import io.aitta.api.redis.Reply;
-import io.aitta.api.redis.Request;
-import io.aitta.api.redis.Services;
-import io.aitta.api.redis.Step;
-import io.aitta.api.redis.push.KeyspaceNotifications;
-import io.aitta.api.redis.push.PubSubCommands;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
@@ -31,6 +22,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisQueries {
     private RedisQueries() {}
+
+    /** Runs a query on one node. Throws {@link RedisException} if the arguments are invalid. */
+    @FunctionalInterface
+    public interface Responder {
+        RedisReply respond(Call call);
+    }
 
     /** The arguments of a query, as the node that runs it sees them. */
     public static final class Call extends Arguments {
@@ -58,22 +55,23 @@ public final class RedisQueries {
      * a Redis Cluster, because cluster clients ask every node and combine the replies themselves.
      */
     public static boolean isPerNode(Request request) {
-        return ReplicationView.of(request).isCluster();
+        return request.replication().isCluster();
     }
 
     /**
      * Plans a command that runs on all nodes, or only on this one if {@link #isPerNode} applies. The caller must
      * have checked the client's permissions.
      *
+     * @param responder see {@link #run}
      * @param merge builds the reply from the responses, of which the first is that of this node
      */
-    public static Plan plan(Request request, Function<List<RedisReply>, Reply> merge) {
+    public static Plan plan(Request request, Responder responder, Function<List<RedisReply>, Reply> merge) {
         var query = query(request, request.from(1));
         boolean asksPeers = !isPerNode(request);
         var memory = request.client.collected();
         return new Plan.Async(() -> {
             memory.requireOpen();
-            return run(request, query, asksPeers, memory).thenApply(merge);
+            return run(request, query, responder, asksPeers, memory).thenApply(merge);
         });
     }
 
@@ -83,23 +81,24 @@ public final class RedisQueries {
                 .setOrigin(request.services.node().self().value())
                 .addArguments(ByteString.copyFromUtf8(request.command.name()))
                 .addAllArguments(arguments)
-                .setCaller(PubSubCommands.readerOf(request))
+                .setCaller(request.reader())
                 .build();
     }
 
     /**
      * Runs a query on this node first, so that invalid arguments are rejected before any other node gets them.
      *
+     * @param responder runs the query on this node; {@code ClusterListener} must choose the same one on the others
      * @param memory is charged for each response as it arrives, because a transaction may have thousands of queries
      * @return the responses, beginning with that of this node; fails if one of them is an error
      */
     public static CompletableFuture<List<RedisReply>> run(
-            Request request, RedisQuery query, boolean asksPeers, Reservation memory) {
+            Request request, RedisQuery query, Responder responder, boolean asksPeers, Reservation memory) {
         var broadcaster = request.services.node().broadcaster();
         if (asksPeers) {
             broadcaster.requireCapacity();
         }
-        var own = accept(respond(new Call(request.services, query, request.client)), memory);
+        var own = accept(responder.respond(new Call(request.services, query, request.client)), memory);
         if (!asksPeers) {
             return CompletableFuture.completedFuture(List.of(own));
         }
@@ -120,24 +119,14 @@ public final class RedisQueries {
     }
 
     /** The response to a broadcast query; empty if the query is this node's own. */
-    static Optional<RedisReply> respondToPeer(Services services, RedisQuery query) {
+    public static Optional<RedisReply> respondToPeer(Services services, RedisQuery query, Responder responder) {
         if (query.getOrigin().equals(services.node().self().value())) {
             return Optional.empty();
         }
         try {
-            return Optional.of(respond(new Call(services, query, null)));
+            return Optional.of(responder.respond(new Call(services, query, null)));
         } catch (RedisException rejected) {
             return Optional.of(Replies.error(rejected));
         }
-    }
-
-    private static RedisReply respond(Call call) {
-        return switch (call.text(0)) {
-            case "client" -> ClientCommands.respond(call);
-            case "pubsub" -> PubSubCommands.respond(call);
-            case "wait", "waitaof" -> WaitCommand.respond(call);
-            case "config" -> KeyspaceNotifications.respond(call);
-            default -> throw new RedisException("ERR another node does not know the command '" + call.text(0) + "'");
-        };
     }
 }

@@ -1,0 +1,46 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.AdmissionControl;
+import io.aitta.api.Call;
+import io.aitta.api.Routing;
+import io.aitta.api.TopologySource;
+import io.aitta.api.pubsub.Broadcaster;
+import io.aitta.api.pubsub.PubSub;
+import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.common.NodeId;
+import io.aitta.metrics.Metrics;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.watch.ChangeAccess;
+import io.aitta.proto.v1.Admin;
+import java.time.Duration;
+import java.util.function.Function;
+
+/**
+ * The parts of the node that the port needs, and its time limits.
+ *
+ * @param admission limits the requests in flight across all ports, and provides the per-request limits
+ * @param deadline the maximum duration of one command
+ * @param authenticationTimeout the time after which a connection is closed if its client must authenticate but has
+ *     not
+ */
+public record NodeServices(
+        NodeId self,
+        PartitionAccess partitions,
+        ChangeAccess changes,
+        PubSub pubSub,
+        ScriptRegistry scripts,
+        Cursors cursors,
+        Function<Call, Admin> admin,
+        Routing routing,
+        AdmissionControl admission,
+        Metrics metrics,
+        Duration deadline,
+        Duration authenticationTimeout) {
+    public Broadcaster broadcaster() {
+        return pubSub.broadcaster();
+    }
+
+    public TopologySource topology() {
+        return routing.topology();
+    }
+}

@@ -73,7 +73,8 @@ final class Deduplicator {
     }
 
     private boolean hasCapacity(Session session, SessionStamp stamp) {
-        if (session.rowBytes() > limits.bytes() && session.rowBytesAfter(stamp.getAcknowledgedBelow()) > limits.bytes()) {
+        if (session.rowBytes() > limits.bytes()
+                && session.rowBytesAfter(stamp.getAcknowledgedBelow()) > limits.bytes()) {
             // A row is freed only when all its outcomes are acknowledged. Without this check, rows that mix
             // acknowledged and unacknowledged outcomes could pile up without bound.
             return false;

@@ -313,8 +313,8 @@ public final class Evaluator {
      * Reports the passing of time, and forgets the lanes whose liveness check has timed out. The caller must then check
      * {@link #hasNews}, because other waiters may now get the elements that were held for those lanes.
      *
-     * @param millis the period of the caller's timer, not the time that has really passed: a lane is not to blame if the
-     *     primary itself was paused
+     * @param millis the period of the caller's timer, not the time that has really passed: a lane is not to blame if
+     *     the primary itself was paused
      */
     public void countSilence(long millis) {
         waiters.countSilence(millis);

@@ -127,7 +127,8 @@ final class ExpiryDebt {
             return;
         }
         int lookedAt = ran.outcome().getRemoveExpired().getLookedAt();
-        Invariant.check(lookedAt <= owedRemovals, "a removal pays for %d keys, but %d are owed", lookedAt, owedRemovals);
+        Invariant.check(
+                lookedAt <= owedRemovals, "a removal pays for %d keys, but %d are owed", lookedAt, owedRemovals);
         boolean mayBeMore = lookedAt == REMOVALS_AT_ONCE || lookedAt > 0 && entry.shouldYield();
         owedRemovals = mayBeMore ? owedRemovals - lookedAt : 0;
         entry.commit();

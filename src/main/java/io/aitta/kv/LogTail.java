@@ -20,7 +20,7 @@ record LogTail(
         SlotRange slots, long position, long revision, boolean mayHoldCollections, Optional<Following> following) {
     private static final int INDEX_BITS = 44;
 
-    /** The tail of a new primary, whose store has applied the whole log. See {@link EvaluatorSettings#recoveryEpoch}. */
+    /** The tail of a new primary, whose store has applied the whole log. */
     static LogTail of(ApplyStateRecord applied, long recoveryEpoch) {
         long epochStart = recoveryEpoch << INDEX_BITS;
         return new LogTail(

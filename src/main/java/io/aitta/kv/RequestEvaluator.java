@@ -58,7 +58,7 @@ final class RequestEvaluator {
      * @param isCut whether that operation belongs to the request of the last response
      */
     record Evaluated(List<List<byte[]>> responses, Optional<WriteDelay> end, boolean isCut) {
-        /** See {@link Evaluator.Result#delay}. The request behind a cut one was not tried, because the entry had ended. */
+        /** See {@link Evaluator.Result#delay}. The request behind a cut request is not tried. */
         Optional<WriteDelay> delayOfNext(int requests) {
             if (!isCut) {
                 return end;

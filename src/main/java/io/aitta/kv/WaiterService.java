@@ -108,7 +108,8 @@ final class WaiterService {
                 delivery -> delivery.getItem() == wait.getWaiter());
     }
 
-    private Verdict runOrBlock(Operation operation, Waiters.Lane lane, long since, boolean mayDefer, EntryBuilder entry) {
+    private Verdict runOrBlock(
+            Operation operation, Waiters.Lane lane, long since, boolean mayDefer, EntryBuilder entry) {
         var execution = entry.execute(operation, mayDefer);
         if (!(execution instanceof Execution.Ran ran)) {
             return entry.answerUnsuccessful(execution);
@@ -228,7 +229,8 @@ final class WaiterService {
 
     private boolean deliverIfItFits(Waiters.Waiter waiter, Outcome outcome, EntryBuilder entry) {
         byte[] encoded = outcome.toByteArray();
-        boolean fits = entry.isEmpty() || entry.bytes() + encoded.length <= 2L * Operations.maxBytes(waiter.operation());
+        boolean fits =
+                entry.isEmpty() || entry.bytes() + encoded.length <= 2L * Operations.maxBytes(waiter.operation());
         if (fits) {
             deliver(waiter, encoded, entry);
         }

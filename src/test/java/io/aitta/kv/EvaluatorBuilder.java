@@ -3,9 +3,11 @@ package io.aitta.kv;
 import io.aitta.common.HeapBudget;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Publication;
 import java.util.function.BooleanSupplier;
+import java.util.function.ToIntFunction;
 
-/** Builds an {@link Evaluator} for a test. By default its memory has no limits, and its clock for time limits stands. */
+/** Builds an {@link Evaluator} for a test. By default its memory has no limits, and no operation times out. */
 public final class EvaluatorBuilder {
     private final RowReader store;
     private final ApplyStateRecord applied;
@@ -18,6 +20,7 @@ public final class EvaluatorBuilder {
     private WorkMemory workMemory = new WorkMemory(Long.MAX_VALUE);
     private RemovalHistory removals = new RemovalHistory(Long.MAX_VALUE);
     private Deferral deferral = Deferral.NEVER;
+    private ToIntFunction<Publication> subscribers = message -> 0;
     private BooleanSupplier announcesExpired = () -> false;
 
     public EvaluatorBuilder(RowReader store, ApplyStateRecord applied) {
@@ -70,6 +73,11 @@ public final class EvaluatorBuilder {
         return this;
     }
 
+    public EvaluatorBuilder countingSubscribers(ToIntFunction<Publication> counter) {
+        subscribers = counter;
+        return this;
+    }
+
     public EvaluatorBuilder announcingExpired(BooleanSupplier announces) {
         announcesExpired = announces;
         return this;
@@ -86,7 +94,7 @@ public final class EvaluatorBuilder {
                 workMemory,
                 removals,
                 deferral,
-                message -> 0,
+                subscribers,
                 announcesExpired);
         return new Evaluator(store, applied, settings);
     }

@@ -3,7 +3,7 @@
  * {@link io.aitta.partition.routing.PartitionRouter}.
  *
  * <p><b>Order holds by construction</b>, because no batch takes effect before the previous one is complete. A batch has
- * the next sequence number of its lane's write session ({@code SessionTable}). If its response is lost, the lane sends
+ * the next sequence number of its lane's write session ({@code Deduplicator}). If its response is lost, the lane sends
  * it again, to whichever replica is primary by then, and gets the outcomes of the attempt that took effect. Once the
  * primary has seen a later sequence number, it rejects delayed copies of the batch. After a split, a lane hands slots
  * to its children between two batches, with the writes that wait for them ({@code TableLanes}). A write's outcome is

@@ -287,8 +287,14 @@ final class ShellNode {
         }
 
         private ActorRef<Replica.Command> startEntity(PartitionId of) {
-            Replica.LogFactory logs = (partition, context, local, inFlight) -> ReplicaLog.create(
-                    partition, context, local, inFlight, new FaultyProposer(local, context.limits(), world.planted));
+            Replica.LogFactory logs = (partition, context, local, inFlight) -> {
+                var proposer = new FaultyProposer(local, context.limits(), world.planted);
+                var log = ReplicaLog.create(partition, context, local, inFlight, proposer);
+                // A planted bug must be found by its consequences, and not only by an invariant.
+                return world.planted == ShellBug.NONE
+                        ? InvariantWatch.around(log, broken -> world.failed(partition + " on " + id + ": " + broken))
+                        : log;
+            };
             String name = of.table() + "-" + of.partition();
             var front = spawn(AbsentReplica.create(of, replicaContext, ref -> {}, logs), "replica-" + name);
             spawn(watch(front), "watch-" + name);

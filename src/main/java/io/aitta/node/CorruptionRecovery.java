@@ -83,7 +83,7 @@ final class CorruptionRecovery implements AutoCloseable {
      * @param restart gets the reason for restarting the node
      */
     void start(Consumer<String> onFault, Consumer<String> restart) {
-        replicas.corruption().whenFound(cause -> {
+        replicas.resources().corruption().whenFound(cause -> {
             var thread = new Thread(() -> run(cause, onFault, restart), "aitta-corruption-recovery");
             thread.setDaemon(true);
             thread.start();

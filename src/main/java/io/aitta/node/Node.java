@@ -44,6 +44,7 @@ import io.aitta.orchestrator.RememberedAddresses;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.RaftTransport;
@@ -353,9 +354,9 @@ final class Node implements AutoCloseable {
     /** Starts the Raft transport, and returns it with everything else that a replica needs. */
     private ReplicaContext startTransport(
             Sections sections, NodeStorage storage, PeerConnections peers, RoutingParts routing) {
-        var snapshots = spawn(SnapshotServer.create(replicas, sections.snapshotLimits()), "snapshot-server");
+        var snapshots = spawn(SnapshotServer.create(replicas::get, replicas.resources(), sections.snapshotLimits()), "snapshot-server");
         var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
-        sections.snapshotLimits().yieldTo(new ClientDelays(replicas, storage.journal()::busyNanos, replicaThreads));
+        sections.snapshotLimits().yieldTo(new ClientDelays(replicas.resources(), storage.journal()::busyNanos, replicaThreads));
         return new ReplicaContext(
                 self,
                 sections.replica().replication(),
@@ -428,7 +429,7 @@ final class Node implements AutoCloseable {
                         this::membership)),
                 NodeAgent.NAME);
         agents = new NodeAgentClient(self, routing.calls());
-        replicas.stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
+        replicas.resources().stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
         Checkpointer.start(
                 system,
                 store,
@@ -439,16 +440,20 @@ final class Node implements AutoCloseable {
                         sections.replica().retention().keepAge()),
                 sections.replica().checkpointInterval(),
                 Checkpointer.MAX_REPLAY_BYTES);
-        opened(view.subscribe(topology ->
-                topology.lastBackup().ifPresent(backup -> replicas.setLastBackup(backup.getStartedMillis()))));
-        replicas.pacer().start(system, store);
-        opened(view.subscribe(topology -> replicas.setClusterVersion(topology.knownClusterVersion())));
-        opened(view.subscribe(
-                topology -> replicas.setTablesAnnouncingExpired(KeyspaceEvents.tablesAnnouncingExpired(topology))));
+        replicas.resources().pacer().start(system, store);
+        opened(view.subscribe(this::tellReplicas));
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));
         return new ReplicaServices(host, admission, gauges);
+    }
+
+    private void tellReplicas(Topology topology) {
+        long lastBackupMillis = topology.lastBackup()
+                .map(backup -> backup.getStartedMillis())
+                .orElse(replicas.cluster().lastBackupMillis());
+        replicas.publish(new ClusterFacts(
+                topology.knownClusterVersion(), KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis));
     }
 
     /**
@@ -477,7 +482,7 @@ final class Node implements AutoCloseable {
             PeerConnections peers,
             PubSub pubSub,
             AdmissionControl admission) {
-        var heap = replicas.heap();
+        var heap = replicas.resources().heap();
         heap.measure(HeapShare.CLIENTS, admission.memory().limit(), admission.memory()::used);
         heap.measure(HeapShare.ROW_CACHE, sizes.rowCacheBytes(), storage.store()::rowCacheBytes);
         heap.measure(HeapShare.LARGE_READS, HeapShare.LARGE_READS.bytes(), storage.store()::largeReadBytes);
@@ -688,7 +693,7 @@ final class Node implements AutoCloseable {
         meters.ofCertificates(security::certificates);
         meters.ofReplicas(replicas);
         meters.ofRetention(replicas);
-        meters.ofHeap(replicas.heap());
+        meters.ofHeap(replicas.resources().heap());
         meters.ofTopology(view);
         meters.ofContinuousBackup(view, continuousBackupMillis::get);
         opened(view.subscribe(meters::countEndedMoves));
@@ -728,7 +733,7 @@ final class Node implements AutoCloseable {
         var started = new HealthMonitor(
                 self,
                 Cluster.get(system).selfMember().uniqueAddress().longUid(),
-                new HealthMonitor.Disks(replicas.stalls()::fault, probe::millis, limits.slowFsync()),
+                new HealthMonitor.Disks(replicas.resources().stalls()::fault, probe::millis, limits.slowFsync()),
                 ArteryConnections.start(system)::reopen,
                 System::nanoTime);
         CriticalActors.start(system, ClusterEventListener.create(started), "aitta-cluster-watch", Props.empty());

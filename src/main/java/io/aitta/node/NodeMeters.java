@@ -85,7 +85,7 @@ final class NodeMeters {
                 "Operations that wait for a place in the logs of this node's replicas",
                 replicas,
                 all -> all.all().stream()
-                        .mapToDouble(LocalReplica::queuedWrites)
+                        .mapToDouble(replica -> replica.gauges().queuedWrites())
                         .sum());
         gauge(
                 "aitta.journal.queue.writes",
@@ -174,9 +174,9 @@ final class NodeMeters {
                 replicas,
                 "aitta.snapshots.in.progress",
                 "Snapshots that replicas of this node are fetching",
-                LocalReplica::isReceivingSnapshot);
-        recoveryQueue(replicas, "election", LocalReplicas::queuedElections);
-        recoveryQueue(replicas, "replay", LocalReplicas::queuedReplays);
+                replica -> replica.gauges().isReceivingSnapshot());
+        recoveryQueue(replicas, "election", node -> node.resources().elections().waiting());
+        recoveryQueue(replicas, "replay", node -> node.pendingStarts().queuedReplays());
     }
 
     private void recoveryQueue(LocalReplicas replicas, String work, ToDoubleFunction<LocalReplicas> length) {

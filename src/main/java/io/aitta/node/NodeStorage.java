@@ -175,7 +175,7 @@ final class NodeStorage implements AutoCloseable {
             if (Corruption.evidenceIn(failure).isEmpty() || !hasPeers()) {
                 throw failure;
             }
-            replicas.corruption().check(failure instanceof StoreException ? "the store" : "the journal", failure);
+            replicas.resources().corruption().check(failure instanceof StoreException ? "the store" : "the journal", failure);
             replicas.suspend();
             closeAfter(failure);
             open(
@@ -191,7 +191,7 @@ final class NodeStorage implements AutoCloseable {
 
     private void open(Config journalConfig, Path storeDirectory) {
         var sizes = ReplicaSettings.read(settings);
-        journal = Journal.open(journalConfig, metrics, replicas.corruption());
+        journal = Journal.open(journalConfig, metrics, replicas.resources().corruption());
         LuaLibrary.setFallbackDirectory(storeDirectory);
         store = RocksStore.open(
                 storeDirectory,
@@ -199,8 +199,8 @@ final class NodeStorage implements AutoCloseable {
                 sizes.writeBufferBytes(),
                 sizes.rowCacheBytes(),
                 settings.executionTime(),
-                replicas.corruption());
-        replicas.setColdReads(new ColdReads(store.diskLatency(), sizes.ioThreads()));
+                replicas.resources().corruption());
+        replicas.resources().setColdReads(new ColdReads(store.diskLatency(), sizes.ioThreads()));
     }
 
     private Config journalConfig(Path directory) {

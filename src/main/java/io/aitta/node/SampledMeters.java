@@ -155,7 +155,7 @@ final class SampledMeters {
 
     /** Registers the metrics of reads from disk. They are cheap, so they are read at each scrape instead of sampled. */
     private void ofColdReads() {
-        var cold = sources.replicas.coldReads();
+        var cold = sources.replicas.resources().coldReads();
         gauge(
                 "aitta.store.disk.slow",
                 "1 while requests that miss the caches are set aside, because reads wait for the disk",
@@ -205,7 +205,7 @@ final class SampledMeters {
      */
     private void sampleReplicas() {
         long changes = sources.replicas.changes();
-        boolean isExpiryLate = sources.replicas.all().stream().anyMatch(replica -> replica.expiryLagMillis() > 0);
+        boolean isExpiryLate = sources.replicas.all().stream().anyMatch(replica -> replica.gauges().expiryLagMillis() > 0);
         if (changes == settledChanges && !isExpiryLate) {
             return;
         }
@@ -248,7 +248,7 @@ final class SampledMeters {
     private void putExpiryLag(Set<PartitionId> labelled) {
         var worst = new HashMap<Tags, Double>();
         for (LocalReplica replica : sources.replicas.all()) {
-            worst.merge(labels(replica.id(), labelled), replica.expiryLagMillis() / 1e3, Math::max);
+            worst.merge(labels(replica.id(), labelled), replica.gauges().expiryLagMillis() / 1e3, Math::max);
         }
         put(expiryLag, worst);
     }

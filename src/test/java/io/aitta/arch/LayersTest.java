@@ -293,6 +293,11 @@ class LayersTest {
                 .check(aitta);
     }
 
+    @Test
+    void thePackagesBelowPartitionFormNoCycle() {
+        slices().matching("io.aitta.partition.(**)").should().beFreeOfCycles().check(aitta);
+    }
+
     /** The classes that serve requests do not know the gRPC port. All ports share the classes directly in {@code api}. */
     @Test
     void servicesDoNotDependOnTheGrpcServer() {

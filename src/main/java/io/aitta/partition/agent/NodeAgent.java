@@ -180,7 +180,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private Behavior<Command> onSample() {
         long now = System.nanoTime();
-        load.sample(now, replicas.writesOrdered(), replicas.readsServed());
+        load.sample(now, replicas.resources().counters().writesOrdered().sum(), replicas.resources().counters().readsServed().sum());
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
@@ -270,7 +270,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setVitals(vitals())
                 .setMembership(node.membership().get())
                 .setRetention(replicas.retention())
-                .setCorrupt(replicas.corruption().isFound());
+                .setCorrupt(replicas.resources().corruption().isFound());
         putExpiryLags(report);
         putReplicas(report, query);
         if (query.getUsage()) {
@@ -316,7 +316,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private void putExpiryLags(NodeReport.Builder report) {
         replicas.all().stream()
-                .map(replica -> Map.entry(replica.id(), replica.expiryLagMillis()))
+                .map(replica -> Map.entry(replica.id(), replica.gauges().expiryLagMillis()))
                 .filter(lag -> lag.getValue() > 0)
                 .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_PER_MESSAGE)
@@ -326,7 +326,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     /** Builds the node's load report. The stage completes on another thread, when the size of the journal is known. */
     private CompletionStage<LoadReport> load() {
         var report = node.holdings().get().toBuilder().putAllTraffic(traffic.traffic());
-        replicas.primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
+        replicas.resources().counters().primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
         var runtime = Runtime.getRuntime();
         var status = report.getStatusBuilder()
                 .setResponded(true)
@@ -360,8 +360,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return Stream.of(HeapShare.values())
                 .map(share -> HeapShareUsage.newBuilder()
                         .setName(share.label())
-                        .setUsedBytes(replicas.heap().usedBytes(share))
-                        .setLimitBytes(replicas.heap().limitBytes(share))
+                        .setUsedBytes(replicas.resources().heap().usedBytes(share))
+                        .setLimitBytes(replicas.resources().heap().limitBytes(share))
                         .build())
                 .toList();
     }
@@ -389,7 +389,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         if (replica == null || status == null) {
             return report.build();
         }
-        replica.snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())
+        replica.gauges().snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())
                 .setSnapshotBytes(snapshot.total()));
         status.primary().ifPresent(primary -> report.setPrimary(primary.value()));
         replica.learnerLagMillis().forEach((learner, millis) -> report.putLearnerLagMillis(learner.value(), millis));

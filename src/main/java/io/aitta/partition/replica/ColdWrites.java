@@ -25,7 +25,7 @@ record ColdWrites(LocalReplica local) implements Deferral {
 
     @Override
     public <T> T withoutWaiting(Supplier<T> evaluation) {
-        return local.coldReads().withoutWaiting(evaluation);
+        return local.resources().coldReads().withoutWaiting(evaluation);
     }
 
     @Override
@@ -58,6 +58,6 @@ record ColdWrites(LocalReplica local) implements Deferral {
     private void load(List<byte[]> operations, Runnable then) {
         var trials = operations.stream().map(local.trials()::ofWrite).toList();
         var priority = Operations.removesExpired(operations.get(0)) ? Priority.BACKGROUND : Priority.REQUEST;
-        local.coldReads().load(local, trials, priority, local.nowNanos() + LOAD_NANOS, then);
+        local.loadRows(trials, priority, local.nowNanos() + LOAD_NANOS, then);
     }
 }

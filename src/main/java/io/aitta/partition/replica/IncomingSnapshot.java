@@ -3,14 +3,19 @@ package io.aitta.partition.replica;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotProgress;
+import io.aitta.partition.replica.snapshot.SnapshotTarget;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
+import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
+import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -23,6 +28,34 @@ import org.jspecify.annotations.Nullable;
  * actor.
  */
 final class IncomingSnapshot {
+    /** @param log the actor that has started the fetch. A log that is restarted must not get the fetcher's messages */
+    record Target(LocalReplica local, ActorRef<ReplicaLog.Command> log) implements SnapshotTarget {
+        @Override
+        public PartitionId id() {
+            return local.id();
+        }
+
+        @Override
+        public ReplicaStore store() {
+            return local.store();
+        }
+
+        @Override
+        public void report(@Nullable SnapshotProgress progress) {
+            local.gauges().setSnapshotProgress(progress);
+        }
+
+        @Override
+        public void keepHistory(ActorRef<SnapshotFetcher.Command> fetcher, BinlogEvent.HistoryFetched part) {
+            log.tell(new ReplicaLog.KeepHistory(fetcher, part));
+        }
+
+        @Override
+        public void fetched(ActorRef<SnapshotFetcher.Command> fetcher, Optional<SnapshotFetcher.Snapshot> snapshot) {
+            log.tell(new ReplicaLog.Fetched(fetcher, snapshot));
+        }
+    }
+
     private final ActorContext<ReplicaLog.Command> context;
     private final SnapshotTransport snapshots;
     private final SnapshotLimits limits;
@@ -53,7 +86,8 @@ final class IncomingSnapshot {
         if (!limits.isPaused(local.nowNanos()) && limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
             fetch = context.spawnAnonymous(
-                    SnapshotFetcher.create(from, local, snapshots, limits, metrics, context.getSelf()),
+                    SnapshotFetcher.create(
+                            from, new Target(local, context.getSelf()), local.resources(), snapshots, limits, metrics),
                     DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
             // RaftNode is notified when the fetch stops, even if it fails.
             context.watchWith(fetch, new ReplicaLog.Fetched(fetch, Optional.empty()));
@@ -101,7 +135,7 @@ final class IncomingSnapshot {
      */
     LogIndex install() {
         var applyState = completeSnapshot().applyState();
-        local.applying = applyState.getAppliedIndex();
+        local.progress().beginApplying(applyState.getAppliedIndex());
         completeSnapshot().staging().install(applyState);
         snapshot = null;
         return new LogIndex(applyState.getAppliedIndex());

@@ -82,6 +82,8 @@ class Proposer {
 
     private @Nullable Term term;
 
+    private boolean isSplitting;
+
     /**
      * The parked polls, by lane id. A lane polls the primary for the results of its blocked clients, and gets a
      * response when there is a result. The polls are rejected when the evaluator is discarded.
@@ -103,6 +105,11 @@ class Proposer {
         return evaluator != null || local.appliedIndex() == status.lastIndex().value();
     }
 
+    /** Whether the entry of a {@link #split} is not applied yet, and this replica is still the primary. */
+    final boolean isSplitting() {
+        return isSplitting;
+    }
+
     /** Whether the next batch may be evaluated before the earlier entries are committed. */
     boolean mayOverlap() {
         return evaluator != null && evaluator.mayOverlap();
@@ -117,7 +124,7 @@ class Proposer {
         current.rejectGrowth(
                 local.id().equals(PartitionId.META)
                         ? Optional.empty()
-                        : local.disks.growthRejection(status.membership()));
+                        : local.resources().disks().growthRejection(status.membership()));
         var batches = new ArrayList<Replica.Write>(writes.size());
         writes.stream().filter(write -> !park(write, current)).forEach(batches::add);
         if (batches.isEmpty() && !current.hasNews()) {
@@ -237,7 +244,7 @@ class Proposer {
     byte[] split(Split split, Status status) {
         byte[] entry = evaluatorFor(status).split(split);
         discardEvaluator();
-        local.isSplitting = true;
+        isSplitting = true;
         return entry;
     }
 
@@ -250,9 +257,9 @@ class Proposer {
                     local.id().equals(PartitionId.META),
                     timeLimit,
                     SessionTable.Limits.DEFAULT,
-                    local.heap,
-                    local.writeMemory,
-                    local.removals,
+                    local.resources().heap(),
+                    local.resources().writeMemory(),
+                    local.resources().removals(),
                     coldWrites,
                     local::subscribersOf,
                     local::announcesExpired);
@@ -274,8 +281,8 @@ class Proposer {
         if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
             discardEvaluator();
         }
-        if (local.isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {
-            local.isSplitting = false;
+        if (isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {
+            isSplitting = false;
         }
     }
 }

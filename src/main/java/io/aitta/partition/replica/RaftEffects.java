@@ -61,7 +61,7 @@ final class RaftEffects {
         } else if (effect instanceof Effect.Accepted accepted) {
             int writes = inFlight.accepted(accepted.index(), accepted.term());
             if (proposedBytes > 0) {
-                replicaContext.replicas().writesOrdered.add(writes);
+                local.resources().counters().writesOrdered().add(writes);
                 replicaContext.metrics().ordered(writes, proposedBytes);
                 proposedBytes = 0;
                 local.actor().tell(new Replica.Appended(inFlight.rest()));
@@ -71,22 +71,20 @@ final class RaftEffects {
         } else if (effect instanceof Effect.ReadLog read) {
             logReader.accept(read, state);
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
-            local.awaitsSnapshot = true;
-            local.notifyProgress();
+            local.progress().awaitSnapshot();
             snapshot.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {
             local.changes().suspend();
-            var index = local.stalls.watch(snapshot::install);
+            var index = local.resources().stalls().watch(snapshot::install);
             inFlight.skippedTo(index);
-            local.awaitsSnapshot = false;
-            local.notifyProgress();
-            replicaContext.replicas().onSlotsChanged.run();
+            local.progress().advanced();
+            replicaContext.replicas().tellSlotsChanged();
             replicaContext.metrics().snapshotInstalled();
             context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
         } else if (effect instanceof Effect.DiscardSnapshot) {
             snapshot.discard();
         } else if (effect instanceof Effect.VoteLost lost) {
-            replicaContext.replicas().isDiskRestored = true;
+            replicaContext.replicas().reportRestoredDisk();
             context.getLog()
                     .error(
                             "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
@@ -103,11 +101,11 @@ final class RaftEffects {
         var owned = local.slots();
         for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {
             var entry = state.durable().log().entry(index);
-            local.applying = index.value();
+            local.progress().beginApplying(index.value());
             inFlight.applying(index);
             local.cachedEntries.add(entry);
             long beginNanos = System.nanoTime();
-            local.stalls.watch(() -> {
+            local.resources().stalls().watch(() -> {
                 applyToStore(entry, state);
                 return null;
             });
@@ -120,12 +118,11 @@ final class RaftEffects {
                             "Replica {} has split, and keeps the slots up to {}",
                             id,
                             local.slots().last());
-            replicaContext.replicas().onSlotsChanged.run();
+            replicaContext.replicas().tellSlotsChanged();
         }
         // An offer that was sent before the last snapshot was installed may have started another fetch.
         snapshot.cancel();
-        local.awaitsSnapshot = false;
-        local.notifyProgress();
+        local.progress().advanced();
     }
 
     /**
@@ -139,7 +136,7 @@ final class RaftEffects {
         if (entry.command() instanceof Command.Data data) {
             local.store().apply(index, term, data.batch());
             proposer.applied(entry.term());
-            replicaContext.replicas().bytesApplied.add(data.batch().length);
+            local.resources().counters().bytesApplied().add(data.batch().length);
         } else {
             local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
         }

@@ -56,7 +56,7 @@ public final class RaftTransport {
                 replicas.tellReachability(node, health.isReachable(node));
             }
         });
-        replicas.stalls().onChange(health::tick);
+        replicas.resources().stalls().onChange(health::tick);
         connections.start(identity, health, batch -> {
             transport.receive(batch);
             if (batch.isBulk()) {
@@ -85,7 +85,7 @@ public final class RaftTransport {
      * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (replicas.isStalled() || replicas.isSuspended()) {
+        if (replicas.resources().isStalled() || replicas.isSuspended()) {
             return;
         }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
@@ -112,7 +112,7 @@ public final class RaftTransport {
 
     private void sendBatch(NodeId to, List<Envelope> envelopes) {
         long millis = replicas.clock().ownMillis();
-        network.accept(to, new MessageBatch(self, to, millis, replicas.disks().of(self), List.copyOf(envelopes)));
+        network.accept(to, new MessageBatch(self, to, millis, replicas.resources().disks().of(self), List.copyOf(envelopes)));
     }
 
     /** Delivers a batch from another node to the local replicas. */
@@ -122,7 +122,7 @@ public final class RaftTransport {
             return;
         }
         replicas.clock().heard(batch.from(), batch.sentMillis());
-        replicas.disks().heard(batch.from(), batch.space());
+        replicas.resources().disks().heard(batch.from(), batch.space());
         Round.run(() -> {
             for (var envelope : batch.envelopes()) {
                 var replica = replicas.get(envelope.partition());
@@ -135,7 +135,7 @@ public final class RaftTransport {
 
     /** Broadcasts this node's disk space level and clock. Call this at least once a second. */
     public synchronized void report(DiskSpace space) {
-        replicas.disks().heard(self, space);
+        replicas.resources().disks().heard(self, space);
         nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));
     }
 

@@ -6,7 +6,6 @@ import io.aitta.kv.WrongPartition;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.partition.replica.cold.IoThreads;
-import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
@@ -25,7 +24,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * A bounded queue of reads waiting for a replica. A read waits until {@link LocalReplica} can serve it, it can be
+ * A bounded queue of reads waiting for a replica. A read waits until {@link ReadGate} can serve it, it can be
  * forwarded to the primary, or its deadline passes. Used only by the {@link Replica} actor.
  */
 final class ReadQueue {
@@ -71,14 +70,14 @@ final class ReadQueue {
             rejectLate(read);
             return;
         }
-        if (respond(read, local.asChosen(read.level()))) {
+        if (respond(read, local.reads().asChosen(read.level()))) {
             return;
         }
         int size = forPrimary.size() + sessions.size();
         if (size >= limits.queuedReads()) {
             read.reject(ErrorReason.OVERLOADED, "partition " + local.id() + " has " + size + " reads waiting");
         } else {
-            (local.isAboutToReach(read.level()) ? sessions : forPrimary).add(read);
+            (local.reads().isAboutToReach(read.level()) ? sessions : forPrimary).add(read);
         }
     }
 
@@ -170,12 +169,12 @@ final class ReadQueue {
      */
     private boolean respond(Replica.Read read, ReadLevel level) {
         if (!(read.query() instanceof Query.Keys keys)) {
-            return rejectingFailures(read, () -> local.stalls.watch(() -> startBulk(read, level)));
+            return rejectingFailures(read, () -> local.resources().stalls().watch(() -> startBulk(read, level)));
         }
         try {
-            Supplier<Optional<LocalReplica.Reading>> fromCaches =
-                    () -> local.coldReads().withoutWaiting(() -> local.readFirst(keys.gets(), level));
-            return rejectingFailures(read, () -> sendIfPresent(read, local.stalls.watch(fromCaches)));
+            Supplier<Optional<ReadGate.Reading>> fromCaches =
+                    () -> local.resources().coldReads().withoutWaiting(() -> local.reads().readFirst(keys.gets(), level));
+            return rejectingFailures(read, () -> sendIfPresent(read, local.resources().stalls().watch(fromCaches)));
         } catch (RowReader.NotCached cold) {
             setAside(read, keys, level);
             return true;
@@ -195,17 +194,17 @@ final class ReadQueue {
         }
         loading.incrementAndGet();
         var trials = local.trials().ofReads(keys.gets());
-        local.coldReads().load(local, trials, IoThreads.Priority.REQUEST, read.deadlineNanos(), () -> {
+        local.loadRows(trials, IoThreads.Priority.REQUEST, read.deadlineNanos(), () -> {
             loading.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
-            } else if (!rejectingFailures(read, () -> sendIfPresent(read, local.readFirst(keys.gets(), level)))) {
+            } else if (!rejectingFailures(read, () -> sendIfPresent(read, local.reads().readFirst(keys.gets(), level)))) {
                 requeue(read);
             }
         });
     }
 
-    private static boolean sendIfPresent(Replica.Read read, Optional<LocalReplica.Reading> found) {
+    private static boolean sendIfPresent(Replica.Read read, Optional<ReadGate.Reading> found) {
         found.ifPresent(values -> send(read, values));
         return found.isPresent();
     }
@@ -224,18 +223,18 @@ final class ReadQueue {
             read.reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
             return true;
         } catch (StoreException failure) {
-            var rejection = local.unreadable(failure);
+            var rejection = local.reads().unreadable(failure);
             read.reject(rejection.reason(), rejection.message());
             return true;
         }
     }
 
     /**
-     * Starts a read in {@link BulkReads}, and returns whether it was started. The callbacks run on other threads, so
+     * Starts a read in {@link BulkReader}, and returns whether it was started. The callbacks run on other threads, so
      * they must not touch the queues.
      */
     private boolean startBulk(Replica.Read read, ReadLevel level) {
-        long freshIndex = local.read(ReadLevel.STRONG, leased -> local.newestIndex(), unused -> {})
+        long freshIndex = local.reads().read(ReadLevel.STRONG, leased -> local.progress().newestIndex(), unused -> {})
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =
                 result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));
@@ -258,7 +257,7 @@ final class ReadQueue {
         read.replyTo().tell(new Replica.ReadResult(read.correlation(), freshIndex, reply));
     }
 
-    private static void send(Replica.Read read, LocalReplica.Reading reading) {
+    private static void send(Replica.Read read, ReadGate.Reading reading) {
         read.replyTo()
                 .tell(new Replica.ReadValues(
                         read.correlation(), reading.index(), reading.strong(), List.copyOf(reading.outcomes())));

@@ -8,8 +8,6 @@ import io.aitta.partition.replica.ReplicaState.LogRestarting;
 import io.aitta.partition.replica.ReplicaState.Running;
 import io.aitta.partition.replica.ReplicaState.StopCause;
 import io.aitta.partition.replica.ReplicaState.Stopping;
-import io.aitta.partition.replica.reads.BulkReads;
-import io.aitta.partition.replica.remote.RequestCodec;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -63,7 +61,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public sealed interface Command {}
 
     /**
-     * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link RequestCodec} converts
+     * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@code RequestCodec} converts
      * them.
      */
     public sealed interface Request extends Command {
@@ -214,7 +212,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             implements Response {}
 
     /**
-     * The outcomes of all reads, or of a prefix of them: see {@link LocalReplica#readFirst}.
+     * The outcomes of all reads, or of a prefix of them: see {@link ReadGate#readFirst}.
      *
      * @param index the replica had applied the log up to this index or less
      * @param strong whether they were read by the primary under its lease
@@ -223,7 +221,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             implements ReadResponse {}
 
     /**
-     * The response to a query that {@link BulkReads} serves: a scan, a count or a read of changes.
+     * The response to a query that {@link BulkReader} serves: a scan, a count or a read of changes.
      *
      * @param freshIndex everything that was committed before the read began is at or below this index; 0 if not known
      */
@@ -270,6 +268,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private InFlightWrites inFlight;
     private Duration restartAfter = RESTART_MIN;
     private Term reportedTerm = Term.ZERO;
+
+    /** When the current log's last primary transfer that is known to be over began; 0 if there is none. */
+    private long endedTransferNanos;
 
     /** @param passivate asks the shard to send {@link Signal#STOP}, and to buffer later messages to this entity */
     public static Behavior<Command> create(
@@ -361,26 +362,27 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private Behavior<Command> onProgress() {
-        var status = local.status();
-        if (status.isPresent()) {
+        var published = local.progress().open();
+        if (published != null) {
             state = state.afterStatus();
+            reportIfPrimary(published.raft());
         }
-        status.ifPresent(this::reportIfPrimary);
         requests.handleWaiting();
-        status.ifPresent(this::noteTransfer);
+        if (published != null && published.transferBegunNanos() != endedTransferNanos) {
+            noteEndOfTransfer(published.raft(), published.transferBegunNanos());
+        }
         return this;
     }
 
-    private void noteTransfer(Status status) {
-        long since = local.transferSinceNanos;
-        if (since != 0 && requests.primaryElsewhere(status).isPresent()) {
-            long waited = local.nowNanos() - since;
-            replicaContext.replicas().primaryTransfers().add(waited);
+    private void noteEndOfTransfer(Status status, long begunNanos) {
+        if (requests.primaryElsewhere(status).isPresent()) {
+            long waited = local.nowNanos() - begunNanos;
+            local.resources().counters().primaryTransfers().add(waited);
             replicaContext.metrics().primaryTransferred(waited);
-            local.transferSinceNanos = 0;
-        } else if (since != 0 && status.role() == Status.Role.PRIMARY && !status.transferring()) {
+            endedTransferNanos = begunNanos;
+        } else if (status.role() == Status.Role.PRIMARY && !status.transferring()) {
             // The primary transfer has failed.
-            local.transferSinceNanos = 0;
+            endedTransferNanos = begunNanos;
         }
     }
 
@@ -399,12 +401,13 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         inFlight = new InFlightWrites(
                 replicaContext.replicas().clock()::nanos, replicaContext.metrics(), local.pipelining);
         requests.onLogStarted();
+        endedTransferNanos = 0;
         var log = getContext()
                 .spawnAnonymous(
                         logs.create(id, replicaContext, local, inFlight),
                         Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER));
         getContext().watch(log);
-        local.log = log;
+        local.logStarted(log);
     }
 
     /**
@@ -434,7 +437,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var resigned = local.status()
                 .filter(status -> status.role() == Status.Role.PRIMARY)
                 .or(state::resigned);
-        local.publish(null);
+        local.progress().withdraw();
         return resigned;
     }
 
@@ -502,7 +505,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      */
     private Behavior<Command> stopLogIfDone() {
         if (state instanceof Stopping && !(state.isRetired() && requests.isProposing())) {
-            getContext().stop(local.log);
+            getContext().stop(local.log());
         }
         return this;
     }
@@ -528,7 +531,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     private Behavior<Command> onPostStop() {
         replicaContext.replicas().remove(local);
-        local.publish(null);
+        local.progress().withdraw();
         local.electionTicket.setRunning(false);
         requests.takeBackProposal(inFlight);
         inFlight.respondAllUnknown("node " + replicaContext.self() + " stopped");

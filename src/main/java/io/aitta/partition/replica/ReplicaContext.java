@@ -4,7 +4,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.metrics.ReplicaMetrics;
-import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
@@ -30,7 +29,7 @@ public record ReplicaContext(
         Store store,
         Binlogs binlogs,
         LocalReplicas replicas,
-        BulkReads bulkReads,
+        BulkReader bulkReads,
         ClusterHealth health,
         SnapshotTransport snapshots,
         Placements placements,

@@ -8,7 +8,6 @@ import io.aitta.partition.replica.binlog.BinlogAdapters;
 import io.aitta.partition.replica.binlog.BinlogHistory;
 import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
-import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.BinlogEvent;
@@ -231,7 +230,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         this.inFlight = inFlight;
         this.proposer = proposer;
         this.parent = local.actor();
-        this.corruption = replicaContext.replicas().corruption();
+        this.corruption = local.resources().corruption();
         this.snapshot = new IncomingSnapshot(context, replicaContext, local);
         this.effects = new RaftEffects(context, replicaContext, local, inFlight, proposer, snapshot, this::readForPeer);
     }
@@ -384,7 +383,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private void onRecovered(BinlogState state) {
         history = BinlogHistory.of(
                 state.history(), replicaContext.binlogs(), persistenceId().id(), corruption);
-        local.history = state.history();
+        local.replayed(state.history());
         if (local.appliedIndex() == 0) {
             var placements = replicaContext.placements();
             local.store().bootstrap(placements.initialSlotsOf(id), placements.hasOrderedIndex(id));
@@ -418,7 +417,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             return;
         }
         int maxBytes =
-                Math.min(read.maxBytes(), replicaContext.replicas().catchUp.bytesOfRead(id, local.nowNanos()));
+                Math.min(read.maxBytes(), local.resources().catchUp().bytesOfRead(id, local.nowNanos()));
         context.pipeToSelf(
                 history.read(state.durable().log(), read.from(), read.to(), maxBytes),
                 (entries, failure) -> failure == null
@@ -464,7 +463,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 .placements()
                 .initialVotersOf(id, replicaContext.self())
                 // A restored disk may have forgotten a child together with its votes.
-                .filter(voters -> !replicaContext.replicas().isDiskRestored
+                .filter(voters -> !replicaContext.replicas().isDiskRestored()
                         || replicaContext.splits().parentOf(id).isEmpty());
         var bootstrapOrJoin = new EnterGroup(
                 initialVoters.isPresent()
@@ -547,7 +546,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         // Send this round's messages first, so that the responses to the previous entry do not wait for this
         // evaluation.
         Round.beforeSlowStep();
-        var proposal = local.stalls.watch(() -> proposer.evaluate(writes, mostOperations, status));
+        var proposal = local.resources().stalls().watch(() -> proposer.evaluate(writes, mostOperations, status));
         inFlight.propose(proposal);
         scheduleAskedLanesCheck();
         if (proposal.entry() == null) {
@@ -556,7 +555,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         }
         replicaContext.metrics().expired(proposal.expiredKeys());
         effects.expectBatch(proposal.entry().length);
-        replicaContext.replicas().pacer().proposed(proposal.entry().length, local.nowNanos());
+        local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
     }
 
@@ -568,9 +567,13 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     private Effect<BinlogEvent, BinlogState> splitIfDue(BinlogState state) {
         var status = raft.status(local.nowNanos());
-        return dueSplit(status)
-                .map(split -> decide(new Input.Propose(local.stalls.watch(() -> proposer.split(split, status))), state))
-                .orElseGet(Effect()::none);
+        var split = dueSplit(status);
+        if (split.isEmpty()) {
+            return Effect().none();
+        }
+        byte[] entry = local.resources().stalls().watch(() -> proposer.split(split.get(), status));
+        publisher.publishSplit();
+        return decide(new Input.Propose(entry), state);
     }
 
     private Optional<Split> dueSplit(Status status) {
@@ -599,7 +602,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         ready.before().clear();
         phase = Phase.INSTALLING;
         context.pipeToSelf(
-                replicaContext.replicas().sharedFlush.request(replicaContext.store(), context.getSystem()),
+                local.resources().sharedFlush().request(replicaContext.store(), context.getSystem()),
                 (done, failure) -> new SnapshotFlushed(ready, failure));
         return Effect().none();
     }
@@ -736,7 +739,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     // ---- checkpoints --------------------------------------------------------------------------------------------
 
-    /** Takes a checkpoint, and trims the Raft log and the history as {@link BinlogRetention} has planned. */
+    /** Takes a checkpoint, and trims the Raft log and the history as {@code BinlogRetention} has planned. */
     private Effect<BinlogEvent, BinlogState> checkpoint(Input.StoreFlushed flushed, BinlogState state) {
         var durable = state.durable();
         publishLaggingPeers(state);
@@ -760,7 +763,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         needed.entrySet()
                 .removeIf(peer -> !checkpoint.isAfter(peer.getValue())
                         && replicaContext.health().isConnected(peer.getKey()));
-        local.laggingPeers = Map.copyOf(needed);
+        local.publishLaggingPeers(needed);
     }
 
     @Override

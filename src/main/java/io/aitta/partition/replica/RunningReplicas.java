@@ -24,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 public record RunningReplicas(LocalReplicas replicas, Store store) {
     /** Whether a replica has yet to replay its binlog, so that {@link #ends} would miss entries. */
     public boolean areStarting() {
-        return replicas.awaitsStarts || replicas.all().stream().anyMatch(LocalReplica::isStarting);
+        return replicas.pendingStarts().any() || replicas.all().stream().anyMatch(LocalReplica::isStarting);
     }
 
     /**
@@ -48,7 +48,7 @@ public record RunningReplicas(LocalReplicas replicas, Store store) {
         var response = new CompletableFuture<Map<PartitionId, ReplicaEnd>>();
         var replica = replicas.get(id);
         if (replica != null && replica.status().isPresent()) {
-            replica.log.tell(new ReplicaLog.ReportEnd(response));
+            replica.log().tell(new ReplicaLog.ReportEnd(response));
         } else {
             response.complete(store.find(id)
                     .map(ReplicaStore::applyState)

@@ -1,6 +1,8 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
+import io.aitta.partition.replica.ReplicaStatus.Open;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Status;
 import java.util.List;
@@ -8,7 +10,7 @@ import java.util.OptionalLong;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Keeps the status in {@link LocalReplica}, by which other threads serve reads and route requests, in step with
+ * Keeps the {@link ReplicaStatus}, by which other threads serve reads and route requests, in step with
  * {@link RaftNode}. The log's parent, {@link Replica}, is told of changes that concern it. Used only by the
  * {@link ReplicaLog} actor.
  */
@@ -16,8 +18,12 @@ final class StatusPublisher {
     private final RaftNode raft;
     private final ReplicaContext replicaContext;
     private final LocalReplica local;
+    private final ReplicaProgress progress;
     private final Proposer proposer;
     private final ActorRef<ReplicaLog.Command> log;
+
+    /** See {@link Open#transferBegunNanos}. */
+    private long transferBegunNanos;
 
     StatusPublisher(
             RaftNode raft,
@@ -28,15 +34,24 @@ final class StatusPublisher {
         this.raft = raft;
         this.replicaContext = replicaContext;
         this.local = local;
+        this.progress = local.progress();
         this.proposer = proposer;
         this.log = log;
     }
 
     /** Revokes the lease for local readers before a message is sent that may make another replica primary. */
     void revokeLease() {
-        var published = local.status().orElse(null);
-        if (published != null && published.serving() && !raft.isServing()) {
-            local.publish(published.withoutLease());
+        var published = progress.open();
+        if (published != null && published.raft().serving() && !raft.isServing()) {
+            progress.publish(published.withoutLease());
+        }
+    }
+
+    /** Suspends the lease for local readers. Must be called before the entry of a split is proposed. */
+    void publishSplit() {
+        var published = progress.open();
+        if (published != null) {
+            progress.publish(published.splitting());
         }
     }
 
@@ -47,12 +62,12 @@ final class StatusPublisher {
      * votes: a peer that is about to discard its record of past votes relies on the published status.
      */
     void publishNewPrimary() {
-        var published = local.status().orElse(null);
+        var published = progress.raft();
         var primary = raft.knownPrimary();
         if (published != null
                 && !primary.equals(published.primary())
                 && (primary.isPresent() || published.role() != Status.Role.PRIMARY)) {
-            local.publish(raft.status(local.nowNanos()));
+            progress.publish(statusOf(raft.status(local.nowNanos())));
             local.actor().tell(Replica.Signal.LOG_PROGRESSED);
         }
     }
@@ -62,25 +77,36 @@ final class StatusPublisher {
      * affects routing.
      */
     Status publish() {
-        var before = local.status().orElse(null);
+        var before = progress.raft();
         var now = raft.status(local.nowNanos());
         proposer.onStatus(now);
-        local.batchesMayOverlap = proposer.mayOverlap();
         if (now.transferring() && (before == null || !before.transferring())) {
-            local.transferSinceNanos = local.nowNanos();
+            transferBegunNanos = local.nowNanos();
         }
-        local.leasedSinceNanos =
-                now.leasedSinceNanos(replicaContext.replication().leaseNanos());
-        local.publish(now);
+        progress.publish(statusOf(now));
         local.slowedFor().ifPresent(learner -> local.throttle.onLag(raft.lagOf(learner), local.nowNanos()));
         measureLearners(now);
-        if (local.requestsWait || before == null || changes(before, now)) {
+        if (progress.requestsWait() || before == null || changes(before, now)) {
             local.actor().tell(Replica.Signal.LOG_PROGRESSED);
         }
         if (before == null || !before.membership().equals(now.membership())) {
             reportUnreachable(now.membership().all());
         }
         return now;
+    }
+
+    private Open statusOf(Status now) {
+        // Otherwise a strong read could miss a write that was acknowledged.
+        long applied = progress.appliedIndex();
+        long committed = now.commitIndex().value();
+        Invariant.check(
+                !now.serving() || applied >= committed,
+                "a primary would serve reads at index %d, although %d is committed",
+                applied,
+                committed);
+        long leasedSinceNanos =
+                now.leasedSinceNanos(replicaContext.replication().leaseNanos());
+        return new Open(now, leasedSinceNanos, proposer.isSplitting(), proposer.mayOverlap(), transferBegunNanos);
     }
 
     private void measureLearners(Status now) {

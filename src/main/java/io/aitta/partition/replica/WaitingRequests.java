@@ -75,7 +75,7 @@ final class WaitingRequests {
         this.lifecycle = lifecycle;
         this.writes = new WriteQueue(replicaContext.limits());
         // Topology changes are small, and may reduce the load on this node.
-        this.writeMemory = replicaContext.replicas().queueMemory.newAccount(id.equals(PartitionId.META));
+        this.writeMemory = local.resources().queueMemory().newAccount(id.equals(PartitionId.META));
         this.reads = new ReadQueue(local, replicaContext);
     }
 
@@ -116,8 +116,7 @@ final class WaitingRequests {
      */
     private void rejectGrowthIfDiskIsFull(Status status) {
         if (!id.equals(PartitionId.META)) {
-            replicaContext
-                    .replicas()
+            local.resources()
                     .disks()
                     .growthRejection(status.membership())
                     .ifPresent(why ->
@@ -163,7 +162,7 @@ final class WaitingRequests {
         // Topology changes are not paced: they are small, and may reduce the load on the store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
             pacedUntilNanos =
-                    OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
+                    OptionalLong.of(now + local.resources().pacer().delayNanos(now));
         }
         if (pacedUntilNanos.orElse(now) - now > 0) {
             return WriteDelay.STORE_BACKLOG;
@@ -193,7 +192,7 @@ final class WaitingRequests {
         local.pipelining.sent(now);
         proposing = batch;
         proposed++;
-        local.log.tell(new ReplicaLog.Propose(batch, mostOperations));
+        local.log().tell(new ReplicaLog.Propose(batch, mostOperations));
     }
 
     /**
@@ -205,7 +204,9 @@ final class WaitingRequests {
         if (uncommitted == 0) {
             return true;
         }
-        return local.batchesMayOverlap
+        var published = local.progress().open();
+        return published != null
+                && published.batchesMayOverlap()
                 && uncommitted < replicaContext.replication().maxUncommitted()
                 && (writes.hasFullBatch() || local.pipelining.allowsAnother(uncommitted, local.nowNanos()));
     }
@@ -250,7 +251,7 @@ final class WaitingRequests {
         reads.onRead(read);
         if (!reads.isEmpty()) {
             // Set before the reads are tried, so that the log reports progress from then on.
-            local.requestsWait = true;
+            local.progress().setRequestsWait(true);
             handleWaiting();
         }
     }
@@ -291,7 +292,7 @@ final class WaitingRequests {
         }
         reads.serveSessions();
         var status = local.status().orElse(null);
-        var stall = local.stalls.stall();
+        var stall = local.resources().stalls().stall();
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
         } else if (status == null) {
@@ -301,9 +302,9 @@ final class WaitingRequests {
         } else if (!(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
         }
-        local.queuedWrites = writes.count();
+        local.gauges().setQueuedWrites(writes.count());
         chargeWrites();
-        local.requestsWait = !reads.isEmpty() || !writes.isEmpty() && proposing == null;
+        local.progress().setRequestsWait(!reads.isEmpty() || !writes.isEmpty() && proposing == null);
         if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
             timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK);
         }

@@ -4,16 +4,26 @@
  * {@code ReplicaLog}, which persists the writes, and {@code RaftEffects}, which applies them.
  * {@link io.aitta.partition.replica.host.ReplicaHost} starts and removes replicas.
  *
- * <p>This package has the actors of one replica, and the state that they share with other threads
- * ({@code LocalReplica}). The subpackages are:
+ * <p>This package has the actors of one replica, and what other threads see of them: {@code LocalReplicas} finds a
+ * {@code LocalReplica}, whose {@code ReadGate} serves reads by the {@code ReplicaStatus} that the log has published. The
+ * actors use these subpackages, which do not depend on this package:
+ *
+ * <ul>
+ *   <li>{@code requests}: what can be asked of a partition.
+ *   <li>{@code resources}: what the replicas of a node share.
+ *   <li>{@code flow}: flow control.
+ *   <li>{@code binlog}: reading applied entries.
+ *   <li>{@code cold}: reads of rows that are not in memory.
+ *   <li>{@code snapshot}: snapshot transfers.
+ * </ul>
+ *
+ * <p>These subpackages use the replicas, and this package does not depend on them:
  *
  * <ul>
  *   <li>{@code host}: starting and stopping the replicas of a node.
- *   <li>{@code requests}: the requests to replicas, and their transport between nodes.
- *   <li>{@code reads}: scans, and reads of rows that are not in memory.
- *   <li>{@code binlog}: reading and retaining applied entries.
- *   <li>{@code snapshot}: snapshot transfers.
- *   <li>{@code flow}: flow control.
+ *   <li>{@code remote}: the transport of requests between nodes.
+ *   <li>{@code reads}: scans, counts and changes.
+ *   <li>{@code retention}: checkpoints, and the removal of old entries.
  * </ul>
  *
  * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
@@ -68,7 +78,7 @@
  *   <li>How many elections and replays a node runs at a time: {@code ElectionQueue}, {@code ReplicaHost}.
  *   <li>Which entries the binlogs retain, and when a snapshot is cheaper: {@code BinlogRetention}, {@code RetentionPlan}.
  *   <li>Whether a watch can be resumed: {@code ChangeLog}, {@code WatchStage}.
- *   <li>Whether a replica may serve a read: {@code LocalReplica}, {@code StalenessTracker}.
+ *   <li>Whether a replica may serve a read: {@code ReadGate}, {@code StalenessTracker}.
  *   <li>How long a scan keeps its snapshot: {@code OpenScans}.
  * </ul>
  */

@@ -264,7 +264,7 @@ public final class PartitionRouter implements PartitionAccess {
         boolean isCold = false;
         if (local != null && stall().filter(Stall::blocksThreads).isEmpty()) {
             try {
-                var reading = local.readUnlessBusy(gets, level, acceptsPart);
+                var reading = local.reads().readUnlessBusy(gets, level, acceptsPart);
                 if (reading.isPresent()) {
                     return CompletableFuture.completedFuture(new GetReply.Found(
                             reading.get().outcomes(), reading.get().index()));
@@ -279,7 +279,7 @@ public final class PartitionRouter implements PartitionAccess {
                         new Rejection(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE));
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
-                return CompletableFuture.completedFuture(local.unreadable(failure));
+                return CompletableFuture.completedFuture(local.reads().unreadable(failure));
             }
         }
         var read = new PendingRequest.KeyRead(partition, nowNanos(), deadlineNanos, gets, level);
@@ -437,7 +437,7 @@ public final class PartitionRouter implements PartitionAccess {
      */
     private Optional<NodeId> routeRead(PartitionId partition, ReadLevel level) {
         var local = replicas.get(partition);
-        if (local != null && local.isAboutToReach(level) && isWorking(self)) {
+        if (local != null && local.reads().isAboutToReach(level) && isWorking(self)) {
             return Optional.of(self);
         }
         return ReadLevel.EVENTUAL.equals(level)
@@ -457,11 +457,11 @@ public final class PartitionRouter implements PartitionAccess {
 
     /** Whether the node can be reached, and its disk does not hang. */
     private boolean isWorking(NodeId node) {
-        return node.equals(self) ? !replicas.isStalled() : calls.isReachable(node);
+        return node.equals(self) ? !replicas.resources().isStalled() : calls.isReachable(node);
     }
 
     private Optional<Stall> stall() {
-        return replicas.stalls().stall();
+        return replicas.resources().stalls().stall();
     }
 
     // ---- responses ---------------------------------------------------------------------------------------------
@@ -550,7 +550,7 @@ public final class PartitionRouter implements PartitionAccess {
     private void offerEvidence(PendingRequest request, long index) {
         var local = replicas.get(request.partition);
         if (local != null) {
-            local.offerEvidence(index, request.begunNanos);
+            local.reads().offerEvidence(index, request.begunNanos);
         }
     }
 

@@ -101,7 +101,7 @@ class ExpirySweeperTest {
     /** No replica reports a change here, so only the results of the searches tell the sweeper when to check again. */
     @Test
     void anIdleNodeRemovesKeysAlthoughEverySearchMissesTheCaches() {
-        replicas.setColdReads(new ColdReads(new DiskLatency(), 1) {
+        replicas.resources().setColdReads(new ColdReads(new DiskLatency(), 1) {
             @Override
             public <T> T withoutWaiting(Supplier<T> work) {
                 throw new RowReader.NotCached();
@@ -154,9 +154,9 @@ class ExpirySweeperTest {
         clock.set(61_010);
         partitions.rejections.set(Integer.MAX_VALUE);
         sweep();
-        Await.until("the lag is a minute", () -> replica.expiryLagMillis() == 60_000);
+        Await.until("the lag is a minute", () -> replica.gauges().expiryLagMillis() == 60_000);
         partitions.rejections.set(0);
-        Await.until("the lag is gone", () -> replica.expiryLagMillis() == 0);
+        Await.until("the lag is gone", () -> replica.gauges().expiryLagMillis() == 0);
     }
 
     @Test
@@ -197,7 +197,7 @@ class ExpirySweeperTest {
         var id = new PartitionId("t", 1, partition);
         var replica = new LocalReplica(new NodeId("n1"), id, front.getRef(), store.replica(id), new LocalReplicas());
         boolean isPrimary = role == Status.Role.PRIMARY;
-        replica.publish(new Status(
+        FakeReplicas.publish(replica, new Status(
                 role,
                 new Term(1),
                 Optional.empty(),

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.flow.StallDetector;
+import io.aitta.partition.replica.snapshot.SnapshotTarget;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -41,18 +42,23 @@ public final class FakeReplicas {
             ActorRef<Replica.Command> front,
             ReplicaStore store) {
         var replica = new LocalReplica(self, partition, front, store, node);
-        replica.log = TestInbox.<ReplicaLog.Command>create().getRef();
+        replica.logStarted(TestInbox.<ReplicaLog.Command>create().getRef());
         replica.changes().open(store instanceof FakeReplicaStore binlog ? binlog : new FakeReplicaStore());
         node.add(replica);
         return replica;
     }
 
     public static void publish(LocalReplica replica, Status status) {
-        replica.publish(status);
+        replica.progress().publish(new ReplicaStatus.Open(status, Long.MAX_VALUE, false, false, 0));
+    }
+
+    /** Returns the target of a snapshot fetch that tells {@code log} what it would tell the replica's log. */
+    public static SnapshotTarget target(LocalReplica replica, ActorRef<ReplicaLog.Command> log) {
+        return new IncomingSnapshot.Target(replica, log);
     }
 
     public static void moved(LocalReplica replica) {
-        replica.notifyProgress();
+        replica.progress().notifyListeners();
     }
 
     public static void remove(LocalReplicas node, LocalReplica replica) {
@@ -61,7 +67,8 @@ public final class FakeReplicas {
 
     /** Lets the node's journal hang, or respond again. */
     public static void stall(LocalReplicas node, boolean hangs) {
-        node.stalls()
+        node.resources()
+                .stalls()
                 .publish(Optional.of(new StallDetector.Stall("the test lets the journal hang", false))
                         .filter(stall -> hangs));
     }

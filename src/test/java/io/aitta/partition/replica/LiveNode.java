@@ -108,8 +108,8 @@ public final class LiveNode implements AutoCloseable {
                 name);
         store = RocksStore.open(dir.resolve("store"), 8 << 20, 4 << 20);
         kit = ActorTestKit.create("live", journal.overrides().withFallback(config));
-        replicas.stalls().start(id, kit.system(), journal::busyNanos, StallDetector.LIMIT);
-        health = peers.monitor(kit, replicas.stalls()::fault);
+        replicas.resources().stalls().start(id, kit.system(), journal::busyNanos, StallDetector.LIMIT);
+        health = peers.monitor(kit, replicas.resources().stalls()::fault);
         data = peers.connections.data(
                 health, kit.system().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER)));
         var entities = new ReplicaEntities(kit.system(), id);
@@ -126,7 +126,7 @@ public final class LiveNode implements AutoCloseable {
                 },
                 router::connectionLost);
         var onReplicas = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
-        var snapshots = kit.spawn(SnapshotServer.create(replicas, snapshotLimits), onReplicas);
+        var snapshots = kit.spawn(SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), onReplicas);
         replicaContext = new ReplicaContext(
                 id,
                 new RaftConfig(

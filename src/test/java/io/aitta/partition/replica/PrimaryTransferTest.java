@@ -61,7 +61,7 @@ class PrimaryTransferTest {
         // A pause of the machine ends the lease. The read through the node renews it.
         old.await("a strong read here", () -> {
             old.read(PARTITION, "k", ReadLevel.STRONG);
-            return replica.read(FakeStore.gets("k"), ReadLevel.STRONG).isPresent();
+            return replica.reads().read(FakeStore.gets("k"), ReadLevel.STRONG).isPresent();
         });
 
         var applying = new Semaphore(0);
@@ -75,11 +75,11 @@ class PrimaryTransferTest {
         // The log is busy, so both messages wait in this order. The role moves when the second write is acknowledged.
         // A client's write would wait until the first one is committed.
         var second = Requests.write(1, false, 20_000, replica.actor().unsafeUpcast(), 0, List.of(set("second")));
-        replica.log.tell(new ReplicaLog.Propose(List.of(second), 1));
+        replica.log().tell(new ReplicaLog.Propose(List.of(second), 1));
         replica.decide(new Input.TransferPrimary(Optional.empty()));
         proceed.release();
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
-        var readMeanwhile = replica.read(FakeStore.gets("k"), ReadLevel.STRONG);
+        var readMeanwhile = replica.reads().read(FakeStore.gets("k"), ReadLevel.STRONG);
         proceed.release(1_000);
         assertThat(readMeanwhile).isEmpty();
 

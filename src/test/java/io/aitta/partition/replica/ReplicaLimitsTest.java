@@ -50,7 +50,7 @@ class ReplicaLimitsTest extends LiveGroup {
         second.review();
         first.replicas
                 .get(P)
-                .log
+                .log()
                 .tell(new ReplicaLog.Decide(new Input.ChangeMembership(new Input.Change.AddLearner(Statuses.N2))));
         first.write(P, "first", new byte[10]);
         second.await("n2 follows", () -> reached(second) > 1 && reached(second) == reached(first));
@@ -83,7 +83,7 @@ class ReplicaLimitsTest extends LiveGroup {
         primary.write(P, "k", new byte[100_000]);
         primary.await("both have applied it", () -> applied.size() >= 2);
         for (var node : nodes) {
-            assertThat(node.replicas.heap().usedBytes(HeapShare.LOG_CACHE)).isGreaterThan(100_000);
+            assertThat(node.replicas.resources().heap().usedBytes(HeapShare.LOG_CACHE)).isGreaterThan(100_000);
             node.replicas.get(P).cachedEntries.clear();
         }
 
@@ -224,7 +224,7 @@ class ReplicaLimitsTest extends LiveGroup {
         var target = otherThan(old);
         old.write(P, "k", new byte[3]);
         target.await("it follows", () -> reached(target) == reached(old));
-        old.replicas.get(P).log.tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
+        old.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
         target.await("it is elected", () -> target.status(P)
                 .filter(status -> status.role() == Status.Role.PRIMARY)
                 .isPresent());

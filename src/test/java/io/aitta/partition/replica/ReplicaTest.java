@@ -83,6 +83,7 @@ class ReplicaTest {
     private final TestProbe<Replica.Response> requester = KIT.createTestProbe();
     private ActorRef<Replica.Command> front;
     private LocalReplica local;
+    private long transferBegunNanos;
     private InFlightWrites inFlight;
     private long lastGroup;
 
@@ -207,9 +208,9 @@ class ReplicaTest {
     @Test
     void writesWaitWhileTheStoreHasABacklogAndTheNodeHasUsedUpItsRate() {
         becomes(Statuses.primary(N1, 1));
-        replicas.pacer().setBacklog(1);
+        replicas.resources().pacer().setBacklog(1);
         long before = System.nanoTime();
-        replicas.pacer().proposed(1 << 20, replicas.clock().nanos());
+        replicas.resources().pacer().proposed(1 << 20, replicas.clock().nanos());
 
         write(1, false);
 
@@ -222,12 +223,12 @@ class ReplicaTest {
     @Test
     void aBatchThatWaitsForItsTurnIsNotPostponedByOtherPartitions() {
         becomes(Statuses.primary(N1, 1));
-        replicas.pacer().setBacklog(1);
-        replicas.pacer().proposed(4 << 20, replicas.clock().nanos());
+        replicas.resources().pacer().setBacklog(1);
+        replicas.resources().pacer().proposed(4 << 20, replicas.clock().nanos());
         write(1, false);
-        Await.until("the write waits", () -> replicas.get(PARTITION).queuedWrites() > 0);
+        Await.until("the write waits", () -> replicas.get(PARTITION).gauges().queuedWrites() > 0);
 
-        replicas.pacer().proposed(1 << 30, replicas.clock().nanos());
+        replicas.resources().pacer().proposed(1 << 30, replicas.clock().nanos());
 
         assertThat(proposed()).containsExactly("1/0");
     }
@@ -278,7 +279,7 @@ class ReplicaTest {
     @Test
     void aBatchThatOnlyAddsDataTakesNoLogEntryWhileADiskIsNearlyFull() {
         becomes(Statuses.primary(N1, 1));
-        replicas.disks().heard(N3, DiskSpace.LOW);
+        replicas.resources().disks().heard(N3, DiskSpace.LOW);
         var key = ByteString.copyFromUtf8("k");
         var set = Operations.set(key, key, null);
         front.tell(Requests.write(1, false, 30_000, requester.getRef(), 0, List.of(set, set)));
@@ -289,7 +290,7 @@ class ReplicaTest {
                 2, false, 30_000, requester.getRef(), 0, List.of(set, Operations.deleteRange(KeySpan.ALL, null))));
         assertThat(proposed()).containsExactly("2/0", "2/1");
 
-        replicas.disks().heard(N3, DiskSpace.ENOUGH);
+        replicas.resources().disks().heard(N3, DiskSpace.ENOUGH);
         front.tell(new Replica.Appended(List.of()));
         front.tell(Requests.write(3, false, 30_000, requester.getRef(), 0, List.of(set)));
         assertThat(proposed()).containsExactly("3/0");
@@ -353,7 +354,6 @@ class ReplicaTest {
     @Test
     void requestsWaitingDuringATransferAreForwardedOnceTheNewPrimaryIsKnown() {
         becomes(transferring());
-        local.transferSinceNanos = System.nanoTime();
         write(2, false);
         read(ReadLevel.STRONG);
         forwarded.expectNoMessage(Duration.ofMillis(60));
@@ -362,10 +362,10 @@ class ReplicaTest {
                 .hasSize(2);
         forwarded.expectMessageClass(Replica.Read.class);
         KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(List.copyOf(replicas.primaryTransfers())).hasSize(1);
+            assertThat(List.copyOf(replicas.resources().counters().primaryTransfers())).hasSize(1);
             return null;
         });
-        assertThat(Duration.ofNanos(replicas.primaryTransfers().element()))
+        assertThat(Duration.ofNanos(replicas.resources().counters().primaryTransfers().element()))
                 .isBetween(Duration.ofMillis(60), Duration.ofSeconds(20));
         // Later writes are forwarded, too.
         write(1, false);
@@ -375,19 +375,17 @@ class ReplicaTest {
     @Test
     void aFailedTransferIsNotCounted() {
         becomes(transferring());
-        local.transferSinceNanos = System.nanoTime();
         write(1, false);
         becomes(Statuses.primary(N1, 1));
         assertThat(proposed()).containsExactly("1/0");
-        KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(local.transferSinceNanos).isZero();
-            return null;
-        });
+        // The response to this read shows that the replica has handled the signal of the status.
+        read(ReadLevel.STRONG);
+        requester.expectMessageClass(Replica.ReadValues.class);
         becomes(Statuses.secondaryOf(N2, 1));
         write(1, false);
         front.tell(new Replica.Appended(List.of()));
         forwarded.expectMessageClass(Replica.Write.class);
-        assertThat(List.copyOf(replicas.primaryTransfers())).isEmpty();
+        assertThat(List.copyOf(replicas.resources().counters().primaryTransfers())).isEmpty();
     }
 
     @Test
@@ -428,7 +426,7 @@ class ReplicaTest {
     void aRetiringReplicaStopsAtOnceIfItsNodeStops() {
         becomes(Statuses.secondaryOf(N2, 1));
         // The log cannot stop before the replica has received both messages.
-        local.log.tell(HANG);
+        local.log().tell(HANG);
         log.expectMessage(HANG);
         front.tell(Replica.Signal.RETIRE);
         front.tell(Replica.Signal.STOP);
@@ -512,7 +510,7 @@ class ReplicaTest {
     }
 
     private void failLog() {
-        local.log.tell(FAIL);
+        local.log().tell(FAIL);
     }
 
     @Test
@@ -528,7 +526,7 @@ class ReplicaTest {
         // This read is served at once, when the replica has handled everything before it.
         read(ReadLevel.EVENTUAL);
         requester.expectMessageClass(Replica.ReadValues.class);
-        local.log.tell(MARK);
+        local.log().tell(MARK);
         long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - before);
         int asked = 0;
         for (var message = log.receiveMessage(); message != MARK; message = log.receiveMessage()) {
@@ -740,7 +738,10 @@ class ReplicaTest {
     // ---- helpers ------------------------------------------------------------------------------------------------
 
     private void becomes(Status status) {
-        local.publish(status);
+        if (status.transferring()) {
+            transferBegunNanos = System.nanoTime();
+        }
+        local.progress().publish(new ReplicaStatus.Open(status, Long.MAX_VALUE, false, false, transferBegunNanos));
         front.tell(Replica.Signal.LOG_PROGRESSED);
     }
 

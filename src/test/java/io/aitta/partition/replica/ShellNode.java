@@ -145,7 +145,7 @@ final class ShellNode {
     void checkHeapIsReleased() {
         for (var share :
                 List.of(HeapShare.WRITE_QUEUES, HeapShare.UNCOMMITTED, HeapShare.LARGE_WRITES, HeapShare.SNAPSHOTS)) {
-            long used = process.replicas.heap().usedBytes(share);
+            long used = process.replicas.resources().heap().usedBytes(share);
             if (used != 0) {
                 throw world.failed(id + " is at rest, but has charged " + used + " bytes to " + share);
             }
@@ -208,7 +208,7 @@ final class ShellNode {
             router = new PartitionRouter(id, replicas, placements, requests, null, calls);
             data.network = this::transport;
             if (world.hasColdReads) {
-                replicas.setColdReads(new SimulatedColdReads(world, work -> dataInbox.tell(work)));
+                replicas.resources().setColdReads(new SimulatedColdReads(world, work -> dataInbox.tell(work)));
             }
         }
 
@@ -222,7 +222,7 @@ final class ShellNode {
                     "data-inbox");
             var snapshotLimits = new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
             Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
-            replicas.setClusterVersion(Release.CURRENT.maxVersion());
+            replicas.publish(new ClusterFacts(Release.CURRENT.maxVersion(), Set.of(), 0));
             var transport = new RaftTransport(id, replicas, world::ids, this::transport);
             inbox = spawn(
                     Behaviors.receiveMessage(batch -> {
@@ -230,7 +230,7 @@ final class ShellNode {
                         return Behaviors.same();
                     }),
                     "inbox");
-            var snapshots = spawn(SnapshotServer.create(replicas, snapshotLimits), "snapshot-server");
+            var snapshots = spawn(SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), "snapshot-server");
             replicaContext = new ReplicaContext(
                     id,
                     new RaftConfig(
@@ -266,7 +266,7 @@ final class ShellNode {
                     retention(),
                     world.checkpointInterval,
                     4 << 20);
-            replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
+            replicas.resources().stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
         }
 
         /**
@@ -281,7 +281,7 @@ final class ShellNode {
             return new BinlogRetention(replicas, () -> prefersLog ? 64 << 20 : little, Duration.ofDays(30)) {
                 @Override
                 protected long snapshotTo(LocalReplica replica, long flushed) {
-                    return prefersLog ? 0 : replica.history.indexBefore(flushed, 1 << 10);
+                    return prefersLog ? 0 : replica.history().indexBefore(flushed, 1 << 10);
                 }
             };
         }

@@ -250,7 +250,7 @@ final class ShellWorld implements AutoCloseable {
             }
         } else {
             silentSince.remove(link);
-            boolean isStalled = other.process().orElseThrow().replicas.isStalled();
+            boolean isStalled = other.process().orElseThrow().replicas.resources().isStalled();
             node.process().orElseThrow().directory.found(other.id, !isStalled);
         }
     }
@@ -289,7 +289,7 @@ final class ShellWorld implements AutoCloseable {
             var contents = new HashMap<Long, Integer>();
             for (var node : nodes.values()) {
                 var replica = node.process().orElseThrow().replicas.get(partition.id());
-                reads.add(checkHistory(replica, replica.history.keptAfter(), contents));
+                reads.add(checkHistory(replica, replica.history().keptAfter(), contents));
             }
         }
         var all = CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new));

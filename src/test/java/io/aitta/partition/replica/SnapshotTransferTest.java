@@ -82,7 +82,7 @@ class SnapshotTransferTest {
         var fetched = new ArrayList<Long>();
         n2.await("all installed", () -> {
             var fetching = n2.replicas.all().stream()
-                    .flatMap(replica -> replica.snapshotProgress().stream())
+                    .flatMap(replica -> replica.gauges().snapshotProgress().stream())
                     .toList();
             atOnce.add((long) fetching.size());
             fetching.forEach(snapshot -> fetched.add(snapshot.fetched()));
@@ -185,7 +185,7 @@ class SnapshotTransferTest {
         stopTransfersAfterTheirFirstChunk();
         addLearner(p);
         n2.await("begun", () -> Optional.ofNullable(n2.replicas.get(p))
-                .flatMap(LocalReplica::snapshotProgress)
+                .flatMap(replica -> replica.gauges().snapshotProgress())
                 .isPresent());
         change(p, new Change.Remove(Statuses.N2), false);
         assignments.give(p, Statuses.N1);
@@ -207,7 +207,7 @@ class SnapshotTransferTest {
         var p = PARTITIONS.get(0);
         addLearner(p);
         n1.write(p, "seen", new byte[1]);
-        n2.await("installed", () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
+        n2.await("installed", () -> isInstalled(p) && n2.replicas.get(p).progress().getsNewEntries());
         // An entry that comes by the log shows that n1 regards the snapshot transfer as complete.
         n1.write(p, "seen", new byte[1]);
         n2.await("it follows", () -> isInstalled(p));
@@ -224,7 +224,7 @@ class SnapshotTransferTest {
         limits.endFetch();
         n2.await(
                 "it gets entries again",
-                () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
+                () -> isInstalled(p) && n2.replicas.get(p).progress().getsNewEntries());
     }
 
     /** The primary repeats its offer, so one may arrive while the first snapshot is being installed. */
@@ -234,7 +234,7 @@ class SnapshotTransferTest {
         addLearner(p);
         n2.await("installed", () -> isInstalled(p));
         n1.write(p, "by the log", new byte[1]);
-        n2.await("it follows", () -> isInstalled(p) && !n2.replicas.get(p).isReceivingSnapshot());
+        n2.await("it follows", () -> isInstalled(p) && !n2.replicas.get(p).gauges().isReceivingSnapshot());
         stopTransfersAfterTheirFirstChunk();
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
@@ -244,16 +244,16 @@ class SnapshotTransferTest {
         // The offer is repeated, because the only permit for a fetch may not be free yet.
         n2.await("a second fetch", () -> {
             replica.decide(new Input.Receive(Statuses.N1, offer));
-            return replica.isReceivingSnapshot();
+            return replica.gauges().isReceivingSnapshot();
         });
 
         n1.write(p, "by the log", new byte[2]);
-        n2.await("called off", () -> !replica.isReceivingSnapshot());
+        n2.await("called off", () -> !replica.gauges().isReceivingSnapshot());
         n2.await("a permit for another fetch", limits::beginFetch);
     }
 
     private ChangeAccess changesOn(LiveNode node) {
-        return new ChangeTails(node.router, assignments, node.kit.system().executionContext(), node.replicas.heap());
+        return new ChangeTails(node.router, assignments, node.kit.system().executionContext(), node.replicas.resources().heap());
     }
 
     /** Uses up the bandwidth of the next minutes. */
@@ -289,7 +289,7 @@ class SnapshotTransferTest {
     }
 
     private void change(PartitionId partition, Change change, boolean isMemberThen) {
-        n1.replicas.get(partition).log.tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
+        n1.replicas.get(partition).log().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
         n1.await(
                 "the change",
                 () -> n1.status(partition).orElseThrow().membership().contains(Statuses.N2) == isMemberThen);

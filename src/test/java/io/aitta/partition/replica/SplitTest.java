@@ -157,7 +157,7 @@ class SplitTest {
         for (String key : KEYS) {
             node.await("its own replica has " + key, () -> Optional.ofNullable(
                             node.replicas.get(viewOf(node).ownerOf(key)))
-                    .flatMap(replica -> replica.read(FakeStore.gets(key), ReadLevel.EVENTUAL))
+                    .flatMap(replica -> replica.reads().read(FakeStore.gets(key), ReadLevel.EVENTUAL))
                     .filter(read -> read.outcomes()
                             .get(0)
                             .getValue()

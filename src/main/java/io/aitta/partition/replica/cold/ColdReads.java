@@ -1,9 +1,12 @@
 package io.aitta.partition.replica.cold;
 
+import io.aitta.common.PartitionId;
 import io.aitta.kv.Trial;
-import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.cold.IoThreads.Priority;
+import io.aitta.partition.replica.flow.StallDetector;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.storage.rocksdb.DiskLatency;
+import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.LongAdder;
@@ -20,6 +23,13 @@ import java.util.function.Supplier;
  * <p>There is one for each node. Thread-safe. Not final, because the simulator replaces the disk and the threads.
  */
 public class ColdReads {
+    /**
+     * The replica whose rows are loaded.
+     *
+     * @param stalls notices a read that hangs
+     */
+    public record Source(PartitionId id, ReplicaStore store, NodeClock clock, StallDetector stalls) {}
+
     private final DiskLatency disk;
     private final IoThreads threads;
     private final LongAdder loads = new LongAdder();
@@ -54,8 +64,7 @@ public class ColdReads {
      * @param deadlineNanos no more rows are loaded after this time, by the node's clock
      * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
      */
-    public final void load(
-            LocalReplica replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
+    public final void load(Source replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
         loads.increment();
         // One load may use all threads, because it can stand for the reads of many connections.
         new RowLoad(replica, executor(priority), threads.limit(), deadlineNanos, then).start(trials);

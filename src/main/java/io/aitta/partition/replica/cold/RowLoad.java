@@ -2,7 +2,6 @@ package io.aitta.partition.replica.cold;
 
 import io.aitta.kv.Trial;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.partition.replica.LocalReplica;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.nio.ByteBuffer;
@@ -47,7 +46,7 @@ final class RowLoad {
      */
     private static final int KEY_OVERHEAD = 128;
 
-    private final LocalReplica replica;
+    private final ColdReads.Source replica;
     private final ReplicaStore store;
     private final Executor threads;
     private final int maxTasks;
@@ -63,14 +62,14 @@ final class RowLoad {
     /**
      * @param maxTasks how many tasks the load may have queued or running, so that a large request takes turns with the others
      */
-    RowLoad(LocalReplica replica, Executor threads, int maxTasks, long deadlineNanos, Runnable then) {
+    RowLoad(ColdReads.Source replica, Executor threads, int maxTasks, long deadlineNanos, Runnable then) {
         this.replica = replica;
         this.store = replica.store();
         this.threads = threads;
         this.maxTasks = maxTasks;
         this.deadlineNanos = deadlineNanos;
         this.then = then;
-        this.begunNanos = replica.nowNanos();
+        this.begunNanos = replica.clock().nanos();
     }
 
     void start(List<Trial> trials) {
@@ -87,7 +86,7 @@ final class RowLoad {
             }
         };
         Runnable next = () -> {
-            if (unfinished.isEmpty() || replica.nowNanos() - begunNanos > PASSES_NANOS) {
+            if (unfinished.isEmpty() || replica.clock().nanos() - begunNanos > PASSES_NANOS) {
                 then.run();
             } else {
                 pass(pass + 1, List.copyOf(unfinished));
@@ -98,7 +97,7 @@ final class RowLoad {
 
     private void load(byte[] rowKey) {
         try {
-            replica.stalls.watch(() -> {
+            replica.stalls().watch(() -> {
                 store.load(rowKey);
                 return null;
             });
@@ -121,7 +120,7 @@ final class RowLoad {
             public void run() {
                 int item = begun.getAndIncrement();
                 try {
-                    if (deadlineNanos - replica.nowNanos() > 0) {
+                    if (deadlineNanos - replica.clock().nanos() > 0) {
                         action.accept(items.get(item));
                     }
                 } finally {

@@ -119,7 +119,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         if (searching.contains(replica)) {
             return;
         }
-        var coldReads = replicas.coldReads();
+        var coldReads = replicas.resources().coldReads();
         try {
             queueIfDue(replica, coldReads.withoutWaiting(() -> nextExpiryMillis(replica)), dueMillis);
         } catch (RowReader.NotCached cold) {
@@ -147,7 +147,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private void queueIfDue(LocalReplica replica, long nextMillis, long dueMillis) {
         earliestExpiryMillis = Math.min(earliestExpiryMillis, nextMillis);
-        replica.setExpiryLagMillis(Math.max(0, partitions.nowMillis() - nextMillis));
+        replica.gauges().setExpiryLagMillis(Math.max(0, partitions.nowMillis() - nextMillis));
         if (nextMillis <= dueMillis && !inFlight.contains(replica)) {
             waiting.add(replica);
         }

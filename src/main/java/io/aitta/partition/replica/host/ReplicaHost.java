@@ -3,6 +3,7 @@ package io.aitta.partition.replica.host;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas.PendingStarts;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.ReplicaLog;
@@ -91,6 +92,9 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     /** The replicas that were told to start, and may not have replayed their binlogs yet. */
     private final Set<PartitionId> starting = new HashSet<>();
 
+    /** Whether the last review has found a replica that may start and does not run yet. */
+    private boolean awaitsStarts;
+
     public static Behavior<Command> create(ReplicaContext replicaContext, ReplicaEntities entities) {
         return create(replicaContext, () -> entities.start(replicaContext));
     }
@@ -135,7 +139,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         var self = context.getSelf();
         // A replica that has failed is started again.
         replicaContext.replicas().onRemoved(id -> self.tell(Review.INSTANCE));
-        replicaContext.replicas().setOnSlotsChanged(() -> self.tell(Review.INSTANCE));
+        replicaContext.replicas().onSlotsChanged(() -> self.tell(Review.INSTANCE));
         startEntities.run();
         context.getSelf().tell(Review.INSTANCE);
     }
@@ -193,7 +197,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                         .isPresent())
                 .forEach(primary -> primary.log().tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
-        boolean awaitsStarts = false;
+        awaitsStarts = false;
         queued.clear();
         for (var id : replicaContext.placements().heldBy(replicaContext.self())) {
             unsure.remove(id);
@@ -209,7 +213,6 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 }
             }
         }
-        replicaContext.replicas().setAwaitsStarts(awaitsStarts);
         startQueued();
         for (var id : present()) {
             if (mustBeRemoved(id) && replicaContext.replicas().leaving().add(id)) {
@@ -234,7 +237,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 starting.add(id);
             }
         }
-        replicaContext.replicas().setQueuedReplays(queued.size());
+        replicaContext.replicas().publish(new PendingStarts(awaitsStarts, queued.size()));
         if (!queued.isEmpty()) {
             timers.startSingleTimer(StartMore.INSTANCE, START_INTERVAL);
         }

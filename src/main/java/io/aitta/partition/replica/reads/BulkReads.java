@@ -5,6 +5,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
@@ -44,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * changes. Requests of this node and of other nodes are treated alike. A scan or count holds a snapshot while it reads,
  * so the limit on open snapshots also limits their concurrency. Thread-safe.
  */
-public final class BulkReads {
+public final class BulkReads implements BulkReader {
     /**
      * The maximum number of rows in one response, whatever was requested. With one more row of the largest size, and
      * about 30 bytes of overhead for each row, a response stays below 2 MiB.
@@ -66,17 +67,11 @@ public final class BulkReads {
         this.openScans = new OpenScans(settings.snapshots(), settings.keep(), System::nanoTime);
         this.executor = dispatcher;
         replicas.onRemoved(openScans::endAllOf);
-        replicas.stalls().onChange(() -> replicas.all().forEach(LocalReplica::notifyProgress));
+        replicas.resources().stalls().onChange(() -> replicas.all().forEach(replica -> replica.progress().notifyListeners()));
         system.scheduler().scheduleWithFixedDelay(SWEEP, SWEEP, openScans::endUnused, dispatcher);
     }
 
-    /**
-     * Starts a read if the replica may serve it now. Does not block.
-     *
-     * @param then called once if the read was started, by any thread. The argument is empty if the replica has lost the
-     *     right to serve the read meanwhile, so that it must be routed again
-     * @return whether the read was started
-     */
+    @Override
     public boolean tryStart(
             LocalReplica replica,
             Query query,
@@ -87,7 +82,7 @@ public final class BulkReads {
             withSnapshot(replica, query, level, reopen(replica, query), then);
             return true;
         }
-        var applied = replica.read(level, leased -> replica.store().applyState(), unused -> {});
+        var applied = replica.reads().read(level, leased -> replica.store().applyState(), unused -> {});
         if (applied.isEmpty() || !isRunning(replica)) {
             return false;
         }
@@ -110,7 +105,7 @@ public final class BulkReads {
      * the node's budget of disk reads and does not block a thread of the bulk dispatcher.
      */
     private Executor executorForRows() {
-        var coldReads = replicas.coldReads();
+        var coldReads = replicas.resources().coldReads();
         return coldReads.isDiskSlow() ? coldReads.executor(IoThreads.Priority.BACKGROUND) : executor;
     }
 
@@ -132,7 +127,7 @@ public final class BulkReads {
             return read.get();
         } catch (RuntimeException failure) {
             LOG.warn("A read of {} failed", replica.id(), failure);
-            return replica.leavesReadsToPeers() ? Optional.empty() : Optional.of(replica.unreadable(failure));
+            return replica.reads().leavesReadsToPeers() ? Optional.empty() : Optional.of(replica.reads().unreadable(failure));
         }
     }
 
@@ -187,7 +182,7 @@ public final class BulkReads {
 
     private static Optional<BulkReply> scan(LocalReplica replica, ScanQuery query, ReadLevel level, Snapshot snapshot) {
         if (snapshot.view() == null) {
-            replica.read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
+            replica.reads().read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
                     .ifPresent(snapshot::opened);
         }
         var view = snapshot.view();
@@ -241,14 +236,14 @@ public final class BulkReads {
     }
 
     private static Optional<BulkReply> count(LocalReplica replica, Query.Count query, ReadLevel level) {
-        return replica.read(
+        return replica.reads().read(
                 level,
                 leased -> {
                     var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
                     // Check the slots after estimating, because a split may be applied at any time.
                     return SlotRanges.of(replica.store().applyState())
                                     .contains(query.selection().slots())
-                            ? new CountReply.Counted(estimate, replica.newestIndex())
+                            ? new CountReply.Counted(estimate, replica.progress().newestIndex())
                             : misrouted(replica, query.selection());
                 },
                 unused -> {});
@@ -259,16 +254,16 @@ public final class BulkReads {
     private void longPoll(LocalReplica replica, Query.Changes query, long nanos, Consumer<Optional<BulkReply>> then) {
         var woken = new CompletableFuture<Void>();
         Runnable listener = () -> woken.complete(null);
-        replica.progressListeners().add(listener);
+        replica.progress().listeners().add(listener);
         if (replica.appliedIndex() > query.after() || !isRunning(replica)) {
             // The replica has applied an entry, or stopped, before the listener was registered.
             listener.run();
         }
-        Supplier<Optional<BulkReply>> read = () -> replica.getsNewEntries()
+        Supplier<Optional<BulkReply>> read = () -> replica.progress().getsNewEntries()
                 ? Optional.of(changes(replica, query, replica.store().applyState()))
                 : Optional.empty();
         woken.completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS).thenRun(() -> {
-            replica.progressListeners().remove(listener);
+            replica.progress().listeners().remove(listener);
             execute(executor, replica, read, then);
         });
     }

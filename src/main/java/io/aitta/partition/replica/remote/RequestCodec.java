@@ -2,7 +2,6 @@ package io.aitta.partition.replica.remote;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
@@ -11,7 +10,6 @@ import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.proto.record.v1.PartitionName;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaRequest.Read;
 import io.aitta.proto.record.v1.ReplicaRequest.Write;
@@ -21,18 +19,6 @@ import java.util.Optional;
 /** The encoding of requests to replicas. Decoding throws {@link IllegalArgumentException} for an unknown kind. */
 public final class RequestCodec {
     private RequestCodec() {}
-
-    public static PartitionName encode(PartitionId id) {
-        return PartitionName.newBuilder()
-                .setTable(id.table())
-                .setTableEpoch(id.tableEpoch())
-                .setPartition(id.partition())
-                .build();
-    }
-
-    public static PartitionId decode(PartitionName name) {
-        return new PartitionId(name.getTable(), name.getTableEpoch(), name.getPartition());
-    }
 
     /** Encodes a request. The caller must set the partition and the origin. */
     static ReplicaRequest.Builder encode(Replica.Request request, long nowNanos) {

@@ -7,6 +7,7 @@ import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
 import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.ReplicaRequest;
@@ -81,7 +82,7 @@ public final class RequestTransport implements ReplicaRefs {
                 ? remote
                 : new Remote(this, network.self(), network.process());
         var encoded = RequestCodec.encode(request, replicas.clock().nanos())
-                .setPartition(RequestCodec.encode(partition))
+                .setPartition(PartitionNames.encode(partition))
                 .setOrigin(origin.node().value())
                 .setOriginProcess(origin.process());
         if (!network.offer(node, DataMessage.newBuilder().setRequest(encoded).build())) {
@@ -90,7 +91,7 @@ public final class RequestTransport implements ReplicaRefs {
     }
 
     private void deliver(ReplicaRequest encoded) {
-        var partition = RequestCodec.decode(encoded.getPartition());
+        var partition = PartitionNames.decode(encoded.getPartition());
         var origin = new Remote(this, new NodeId(encoded.getOrigin()), encoded.getOriginProcess());
         var request = RequestCodec.decode(encoded, origin, replicas.clock().nanos());
         var running = replicas.get(partition);

@@ -13,6 +13,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.proto.record.v1.ReplicaResponse;
 import io.aitta.proto.record.v1.ReplicaResponse.Result;
 import io.aitta.proto.record.v1.ReplicaResponse.Settled;
@@ -38,7 +39,7 @@ final class ResponseCodec {
                     .addAllOutcomes(values.outcomes()));
         } else if (response instanceof Replica.Loaded loaded) {
             return encoded.setLoaded(ReplicaResponse.Loaded.newBuilder()
-                    .setPartition(RequestCodec.encode(loaded.partition()))
+                    .setPartition(PartitionNames.encode(loaded.partition()))
                     .setConnection(loaded.connection()));
         } else if (response instanceof Replica.ReadResult result) {
             return encoded.setResult(encodeResult(result.reply())
@@ -55,7 +56,7 @@ final class ResponseCodec {
             case WRITTEN -> decode(response.getWritten());
             case LOADED ->
                 new Replica.Loaded(
-                        RequestCodec.decode(response.getLoaded().getPartition()),
+                        PartitionNames.decode(response.getLoaded().getPartition()),
                         response.getLoaded().getConnection());
             case SETTLED -> decode(response.getSettled());
             case VALUES ->

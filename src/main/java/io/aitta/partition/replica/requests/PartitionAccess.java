@@ -11,7 +11,6 @@ import io.aitta.kv.rows.Selection;
 import io.aitta.kv.types.Value;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.binlog.ChangeLog;
-import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
@@ -401,7 +400,7 @@ public interface PartitionAccess {
         }
     }
 
-    /** The response to a query that {@link BulkReads} serves. */
+    /** The response to a query that {@code BulkReads} serves. */
     sealed interface BulkReply {}
 
     sealed interface ScanReply extends BulkReply {

@@ -2,24 +2,21 @@ package io.aitta.partition.replica.requests;
 
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
-import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.reads.BulkReads;
-import io.aitta.partition.replica.reads.SnapshotId;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 
-/** What a {@link Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
+/** What a {@code Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
 public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release {
     /**
-     * The {@link SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
+     * The {@code SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
      * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.
      */
     default String snapshot() {
         return "";
     }
 
-    /** Values, or read-only Redis commands. All other queries are for {@link BulkReads}. */
+    /** Values, or read-only Redis commands. All other queries are for {@code BulkReads}. */
     record Keys(List<GetOperation> gets) implements Query {}
 
     record Count(Selection selection) implements Query {}

@@ -1,12 +1,14 @@
 package io.aitta.partition.replica.retention;
 
+import static io.aitta.partition.replica.snapshot.SnapshotHistory.SMALL_LAG_BYTES;
+
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.snapshot.SnapshotHistory;
 import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
-import io.aitta.storage.journal.History;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,16 +27,6 @@ import org.slf4j.LoggerFactory;
  * the {@link Checkpointer}.
  */
 public class BinlogRetention {
-    /**
-     * A replica that lags by at most this many bytes always catches up from the binlog, if the entries are retained.
-     */
-    private static final long SMALL_LAG_BYTES = 64 << 20;
-
-    /**
-     * A snapshot transfer includes this many bytes of the newest entries, so that watches can resume on the receiver.
-     */
-    private static final long SNAPSHOT_HISTORY_BYTES = 16 << 20;
-
     /**
      * The bytes that the binlog of {@code _meta}, the topology's table, retains. That binlog is in a SQL database, and
      * does not count toward the node's budget.
@@ -91,7 +83,7 @@ public class BinlogRetention {
         });
         RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge, now);
         tables.forEach(binlog -> inputs.put(binlog.replica(), inputOf(binlog)));
-        replicas.setRetention(report(tables, budget));
+        replicas.publish(report(tables, budget));
         return inputs;
     }
 
@@ -100,8 +92,9 @@ public class BinlogRetention {
         var readers = new ArrayList<Reader>();
         replica.laggingPeers()
                 .forEach((node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
-        if (replicas.lastBackupMillis() > 0 && !replica.id().equals(PartitionId.META)) {
-            history.indexBeforeTime(replicas.lastBackupMillis())
+        long backupMillis = replicas.cluster().lastBackupMillis();
+        if (backupMillis > 0 && !replica.id().equals(PartitionId.META)) {
+            history.indexBeforeTime(backupMillis)
                     .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
         }
         readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
@@ -122,7 +115,7 @@ public class BinlogRetention {
     /**
      * Computes {@link Input.StoreFlushed#snapshotTo}: a peer that lacks the entry at this index lags so far that a
      * snapshot is cheaper than the binlog. 0 if a snapshot is never cheaper. The cost of a snapshot is its rows plus
-     * the entries that are sent with it ({@link #snapshotHistoryAfter}). The simulator overrides this method, to get
+     * the entries that are sent with it ({@link SnapshotHistory}). The simulator overrides this method, to get
      * many snapshots.
      */
     protected long snapshotTo(LocalReplica replica, long flushed) {
@@ -136,22 +129,6 @@ public class BinlogRetention {
             LOG.warn("The size of {} is not known, so its replicas catch up from the binlog", replica.id(), failure);
             return 0;
         }
-    }
-
-    /**
-     * The index after which the source's entries are sent along with a snapshot. Sending all retained entries could
-     * delay the new replica by hours. So only the newest entries are sent, for watches, and the entries since the last
-     * backup, unless these are larger than the snapshot itself.
-     *
-     * @param index the log index of the snapshot
-     * @param backupMillis when the last backup began, in Unix milliseconds; 0 if there is none
-     */
-    public static long snapshotHistoryAfter(History history, long index, long snapshotBytes, long backupMillis) {
-        long forWatches = history.indexBefore(index, SNAPSHOT_HISTORY_BYTES);
-        long forBackup =
-                backupMillis > 0 ? history.indexBeforeTime(backupMillis).orElse(index) : index;
-        boolean isAffordable = forBackup >= history.indexBefore(index, Math.max(SMALL_LAG_BYTES, snapshotBytes));
-        return isAffordable ? Math.min(forWatches, forBackup) : forWatches;
     }
 
     private RetentionReport report(List<Binlog> binlogs, long budget) {

@@ -76,7 +76,7 @@ public final class Checkpointer {
     }
 
     private void flushIfDue() {
-        long bytes = replicas.bytesApplied.sum();
+        long bytes = replicas.resources().counters().bytesApplied().sum();
         if (bytes < dueAtBytes && replicas.clock().nanos() - dueAtNanos < 0 && !retention.mustShrink()) {
             return;
         }

@@ -1,6 +1,6 @@
 package io.aitta.partition.replica.snapshot;
 
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.resources.NodeResources;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -19,7 +19,7 @@ public final class ClientDelays implements SpareBandwidth.Clients {
 
     private static final long SLOW_SCHEDULING_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-    private final LocalReplicas replicas;
+    private final NodeResources resources;
     private final LongSupplier commitNanos;
     private final Executor replicaThreads;
 
@@ -30,8 +30,8 @@ public final class ClientDelays implements SpareBandwidth.Clients {
     private volatile long schedulingNanos;
 
     /** @param commitNanos how long the current group commit has been running; 0 if there is none */
-    public ClientDelays(LocalReplicas replicas, LongSupplier commitNanos, Executor replicaThreads) {
-        this.replicas = replicas;
+    public ClientDelays(NodeResources resources, LongSupplier commitNanos, Executor replicaThreads) {
+        this.resources = resources;
         this.commitNanos = commitNanos;
         this.replicaThreads = replicaThreads;
     }
@@ -39,7 +39,8 @@ public final class ClientDelays implements SpareBandwidth.Clients {
     /** Applied entries count on secondaries too, because the clients of other nodes wait for them. */
     @Override
     public long work() {
-        return replicas.readsServed.sum() + replicas.bytesApplied.sum();
+        var counters = resources.counters();
+        return counters.readsServed().sum() + counters.bytesApplied().sum();
     }
 
     @Override
@@ -47,8 +48,8 @@ public final class ClientDelays implements SpareBandwidth.Clients {
         long waitedNanos = schedulingNanos;
         if (waitedNanos != Long.MAX_VALUE) {
             schedulingNanos = Long.MAX_VALUE;
-            long submittedNanos = replicas.clock().nanos();
-            replicaThreads.execute(() -> schedulingNanos = replicas.clock().nanos() - submittedNanos);
+            long submittedNanos = resources.clock().nanos();
+            replicaThreads.execute(() -> schedulingNanos = resources.clock().nanos() - submittedNanos);
         }
         return waitedNanos > SLOW_SCHEDULING_NANOS || commitNanos.getAsLong() > SLOW_COMMIT_NANOS;
     }

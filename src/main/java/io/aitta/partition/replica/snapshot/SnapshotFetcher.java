@@ -7,10 +7,11 @@ import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.metrics.ReplicaMetrics;
-import io.aitta.partition.replica.LocalReplica;
-import io.aitta.partition.replica.ReplicaLog;
+import io.aitta.partition.replica.flow.WritePacer;
+import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.storage.journal.BinlogCodec;
@@ -19,7 +20,6 @@ import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.Optional;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Fetches a snapshot of one replica from a {@link SnapshotServer} into a staging area. Then it fetches the retained
- * entries up to the snapshot, which {@link ReplicaLog} writes to the binlog. When it is done, it sends the result to
- * the log and stops. If it does not get all rows, it removes the staged data.
+ * entries up to the snapshot, which the {@link SnapshotTarget} writes to the binlog. When it is done, it passes the
+ * result to the target and stops. If it does not get all rows, it removes the staged data.
  *
  * <p>A lost connection, a timeout and a corrupt chunk all interrupt the transfer: the requests in flight are dropped,
  * and the transfer resumes after the last row or entry that was written. Every chunk must have the apply state of the
@@ -47,7 +47,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     private record Responded(long correlation, Reply reply, long atNanos) implements Command {}
 
     /**
-     * Sent by {@link ReplicaLog} when the last chunk of entries is durable, so that the fetcher may pass on the next
+     * Sent by the target when the last chunk of entries is durable, so that the fetcher may pass on the next
      * chunk.
      */
     public enum Next implements Command {
@@ -76,10 +76,11 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     private record Outage(long sinceNanos, int timeouts) {}
 
     private final NodeId source;
-    private final LocalReplica local;
+    private final SnapshotTarget target;
+    private final NodeClock clock;
+    private final WritePacer pacer;
     private final SnapshotLimits limits;
     private final ReplicaMetrics metrics;
-    private final ActorRef<ReplicaLog.Command> log;
     private final TimerScheduler<Command> timers;
     private final ReplicaStore.Staging staging;
     private final SnapshotTransport.Transfer transfer;
@@ -102,21 +103,21 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     private @Nullable Outage outage;
 
     private long bytes;
-    /** Whether {@link ReplicaLog} is persisting a chunk of entries. Responses wait in the window meanwhile. */
+    /** Whether the target is persisting a chunk of entries. Responses wait in the window meanwhile. */
     private boolean awaitsLog;
     /** Whether the log has received the snapshot, and so must install or discard it. */
     private boolean isDelivered;
 
     public static Behavior<Command> create(
             NodeId source,
-            LocalReplica local,
+            SnapshotTarget target,
+            NodeResources resources,
             SnapshotTransport snapshots,
             SnapshotLimits limits,
-            ReplicaMetrics metrics,
-            ActorRef<ReplicaLog.Command> log) {
+            ReplicaMetrics metrics) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             try {
-                return new SnapshotFetcher(context, timers, source, local, snapshots, limits, metrics, log);
+                return new SnapshotFetcher(context, timers, source, target, resources, snapshots, limits, metrics);
             } catch (RuntimeException notBegun) {
                 // The actor failed to start and is not being watched yet, so release the permit here.
                 limits.endFetch();
@@ -129,28 +130,29 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             NodeId source,
-            LocalReplica local,
+            SnapshotTarget target,
+            NodeResources resources,
             SnapshotTransport snapshots,
             SnapshotLimits limits,
-            ReplicaMetrics metrics,
-            ActorRef<ReplicaLog.Command> log) {
+            ReplicaMetrics metrics) {
         super(context);
         // Otherwise the first timer message would name the logger after a class of Pekko, whose INFO lines are off.
         context.setLoggerName(SnapshotFetcher.class);
         this.source = source;
-        this.local = local;
+        this.target = target;
+        this.clock = resources.clock();
+        this.pacer = resources.pacer();
         this.limits = limits;
         this.metrics = metrics;
-        this.log = log;
         this.timers = timers;
-        this.staging = local.store().stage();
-        this.heap = local.heap.pool(HeapShare.SNAPSHOTS).newCharge();
-        this.position = new Position.AfterRow(local.id(), null);
+        this.staging = target.store().stage();
+        this.heap = resources.heap().pool(HeapShare.SNAPSHOTS).newCharge();
+        this.position = new Position.AfterRow(target.id(), null);
         var self = context.getSelf();
         this.transfer = snapshots.open(source, new SnapshotTransport.Receiver() {
             @Override
             public void responded(long correlation, Reply reply) {
-                self.tell(new Responded(correlation, reply, local.nowNanos()));
+                self.tell(new Responded(correlation, reply, clock.nanos()));
             }
 
             @Override
@@ -188,7 +190,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
                 && !timers.isTimerActive(Signal.MAY_REQUEST)
                 && !timers.isTimerActive(Signal.MAY_RESUME)) {
             boolean follows = window.isEstablished() && windowOfSource > 1;
-            long nowNanos = local.nowNanos();
+            long nowNanos = clock.nanos();
             window.sent(
                     transfer.pull(follows ? new Position.AfterRequest(window.lastCorrelation()) : position), nowNanos);
             pace(limits.chunkBytes());
@@ -209,9 +211,9 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
      * too.
      */
     private void pace(int deltaBytes) {
-        long nowNanos = local.nowNanos();
+        long nowNanos = clock.nanos();
         long waitNanos = Math.max(
-                limits.fetching.nanosAfter(deltaBytes, nowNanos), local.pacer().delayNanos(nowNanos));
+                limits.fetching.nanosAfter(deltaBytes, nowNanos), pacer.delayNanos(nowNanos));
         if (waitNanos > 0) {
             timers.startSingleTimer(Signal.MAY_REQUEST, Duration.ofNanos(waitNanos));
         } else {
@@ -229,7 +231,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     /** @param timeouts 1 if the cause is a timeout, otherwise 0 */
     private Behavior<Command> interrupt(String cause, int timeouts) {
         dropRequests();
-        long nowNanos = local.nowNanos();
+        long nowNanos = clock.nanos();
         outage = outage == null
                 ? new Outage(nowNanos, timeouts)
                 : new Outage(outage.sinceNanos(), outage.timeouts() + timeouts);
@@ -278,13 +280,13 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
 
     private Behavior<Command> onRows(SnapshotServer.Chunk chunk) {
         var rows = chunk.rows();
-        local.pacer().proposed(rows.rows().length, local.nowNanos());
+        pacer.proposed(rows.rows().length, clock.nanos());
         pace(rows.rows().length - limits.chunkBytes());
         if (applyState != null && !applyState.equals(chunk.applyState())) {
             return abort("it began at index " + applyState.getAppliedIndex() + ", but a chunk is of another snapshot,"
                     + " at index " + chunk.applyState().getAppliedIndex());
         }
-        if (!limits.mayContinue(bytes + rows.rows().length, chunk.totalBytes(), local.nowNanos())) {
+        if (!limits.mayContinue(bytes + rows.rows().length, chunk.totalBytes(), clock.nanos())) {
             return abort("the disk of this node is nearly full");
         }
         try {
@@ -292,12 +294,12 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
         } catch (IllegalArgumentException corrupt) {
             return onCorruptChunk(corrupt);
         } catch (StoreException failed) {
-            limits.pause(local.nowNanos());
+            limits.pause(clock.nanos());
             return abort("it could not be written here: " + failed.getMessage());
         }
         applyState = chunk.applyState();
         windowOfSource = chunk.maxWindow();
-        position = rows.isLast() ? new Position.AfterEntry(0) : new Position.AfterRow(local.id(), rows.lastRow());
+        position = rows.isLast() ? new Position.AfterEntry(0) : new Position.AfterRow(target.id(), rows.lastRow());
         received(rows.rows().length, chunk.totalBytes());
         if (rows.isLast()) {
             dropRequests();
@@ -323,24 +325,24 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
                 part.entries().get(part.entries().size() - 1).index().value());
         received(event.length, 0);
         awaitsLog = true;
-        log.tell(new ReplicaLog.KeepHistory(getContext().getSelf(), part));
+        target.keepHistory(getContext().getSelf(), part);
         return this;
     }
 
     private Behavior<Command> onCorruptChunk(RuntimeException evidence) {
-        getContext().getLog().warn("A corrupt chunk of {} came from {}: {}", local.id(), source, evidence.getMessage());
+        getContext().getLog().warn("A corrupt chunk of {} came from {}: {}", target.id(), source, evidence.getMessage());
         return interrupt("its chunks are corrupt", 0);
     }
 
     private void received(int chunkBytes, long totalBytes) {
         if (outage != null && bytes > 0) {
             metrics.snapshotResumed();
-            getContext().getLog().info("The snapshot of {} from {} has resumed at byte {}", local.id(), source, bytes);
+            getContext().getLog().info("The snapshot of {} from {} has resumed at byte {}", target.id(), source, bytes);
         }
         outage = null;
         bytes += chunkBytes;
         metrics.snapshotBytesReceived(chunkBytes);
-        local.setSnapshotProgress(new LocalReplica.SnapshotProgress(bytes, Math.max(bytes, totalBytes)));
+        target.report(new SnapshotProgress(bytes, Math.max(bytes, totalBytes)));
     }
 
     // ---- the end ------------------------------------------------------------------------------------------------
@@ -354,27 +356,27 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     }
 
     private Behavior<Command> deliverWithoutHistory(String reason) {
-        getContext().getLog().warn("The snapshot of {} from {} lacks its history: {}", local.id(), source, reason);
+        getContext().getLog().warn("The snapshot of {} from {} lacks its history: {}", target.id(), source, reason);
         return deliver();
     }
 
     private Behavior<Command> deliver() {
-        getContext().getLog().info("Fetched a snapshot of {} from {}: {} bytes", local.id(), source, bytes);
+        getContext().getLog().info("Fetched a snapshot of {} from {}: {} bytes", target.id(), source, bytes);
         var snapshot = new Snapshot(staging, requireNonNull(applyState, "no rows have arrived"));
         isDelivered = true;
-        log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.of(snapshot)));
+        target.fetched(getContext().getSelf(), Optional.of(snapshot));
         return Behaviors.stopped();
     }
 
     private Behavior<Command> abort(String reason) {
-        getContext().getLog().info("Fetching a snapshot of {} from {} was aborted: {}", local.id(), source, reason);
-        log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.empty()));
+        getContext().getLog().info("Fetching a snapshot of {} from {} was aborted: {}", target.id(), source, reason);
+        target.fetched(getContext().getSelf(), Optional.empty());
         return Behaviors.stopped();
     }
 
     private Behavior<Command> onPostStop() {
-        local.setSnapshotProgress(null);
-        limits.fetching.nanosAfter(-window.inFlight() * limits.chunkBytes(), local.nowNanos());
+        target.report(null);
+        limits.fetching.nanosAfter(-window.inFlight() * limits.chunkBytes(), clock.nanos());
         heap.set(0);
         limits.endFetch();
         transfer.release();
@@ -385,7 +387,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
         } catch (StoreException failure) {
             getContext()
                     .getLog()
-                    .info("The partial snapshot of {} stays until a restart: {}", local.id(), failure.getMessage());
+                    .info("The partial snapshot of {} stays until a restart: {}", target.id(), failure.getMessage());
         }
         return this;
     }

@@ -5,8 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.LocalReplica;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Entry;
@@ -21,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -118,7 +118,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     private static final class Transfer {
         final long id;
         final NodeId receiver;
-        final LocalReplica replica;
+        final SnapshotSource replica;
         final long totalBytes;
         final ReplicaStore.View snapshot;
         /** The requests without a response, the oldest first. */
@@ -141,7 +141,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         /** When the last request arrived, or the last chunk was sent. */
         long activeNanos;
 
-        Transfer(Pull first, LocalReplica replica) {
+        Transfer(Pull first, SnapshotSource replica) {
             this.id = first.transfer();
             this.receiver = first.receiver();
             this.replica = replica;
@@ -150,23 +150,28 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         }
     }
 
-    private final LocalReplicas replicas;
+    private final Function<PartitionId, @Nullable SnapshotSource> replicas;
+    private final NodeResources resources;
     private final SnapshotLimits limits;
     private final TimerScheduler<Command> timers;
     private final Map<Long, Transfer> open = new HashMap<>();
 
-    public static Behavior<Command> create(LocalReplicas replicas, SnapshotLimits limits) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new SnapshotServer(context, timers, replicas, limits)));
+    /** @param replicas finds this node's replica of a partition; returns null if there is none */
+    public static Behavior<Command> create(
+            Function<PartitionId, @Nullable SnapshotSource> replicas, NodeResources resources, SnapshotLimits limits) {
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new SnapshotServer(context, timers, replicas, resources, limits)));
     }
 
     private SnapshotServer(
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
-            LocalReplicas replicas,
+            Function<PartitionId, @Nullable SnapshotSource> replicas,
+            NodeResources resources,
             SnapshotLimits limits) {
         super(context);
         this.replicas = replicas;
+        this.resources = resources;
         this.limits = limits;
         this.timers = timers;
     }
@@ -217,7 +222,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         if (!(pull.position() instanceof Position.AfterRow start) || start.row() != null) {
             return Optional.of("the snapshot was closed");
         }
-        var replica = replicas.get(start.partition());
+        var replica = replicas.apply(start.partition());
         if (replica == null) {
             return Optional.of("there is no replica of " + start.partition() + " here");
         }
@@ -250,17 +255,17 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
      * then likely to be lost, because the usual cause of a new primary is that this node was cut off.
      */
     private boolean isAbandoned(Transfer transfer) {
-        long silentNanos = replicas.clock().nanos() - transfer.activeNanos;
+        long silentNanos = resources.clock().nanos() - transfer.activeNanos;
         return !transfer.replica.isPrimary() && silentNanos > limits.timeout().toNanos();
     }
 
-    private String reportFailure(LocalReplica replica, StoreException failure) {
+    private String reportFailure(SnapshotSource replica, StoreException failure) {
         getContext().getLog().warn("Sending a snapshot of {} failed", replica.id(), failure);
         return "the store failed: " + failure.getMessage();
     }
 
     private void keepOpen(Transfer transfer) {
-        transfer.activeNanos = replicas.clock().nanos();
+        transfer.activeNanos = resources.clock().nanos();
         timers.startSingleTimer(new Release(transfer.id), limits.resumeTimeout(transfer.sentBytes));
     }
 
@@ -299,7 +304,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private int maxWindow() {
-        return limits.maxWindow(replicas.heap().limitBytes(HeapShare.SNAPSHOTS));
+        return limits.maxWindow(resources.heap().limitBytes(HeapShare.SNAPSHOTS));
     }
 
     private void readHistory(Transfer transfer, Pull pull, long after) {
@@ -339,7 +344,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         long windowBytes = (long) maxWindow() * limits.chunkBytes();
         transfer.excessBytes = Math.max(0, Math.min(windowBytes, transfer.excessBytes + bytes - limits.chunkBytes()));
         keepOpen(transfer);
-        long waitNanos = limits.sending.nanosAfter(bytes, replicas.clock().nanos());
+        long waitNanos = limits.sending.nanosAfter(bytes, resources.clock().nanos());
         if (waitNanos > 0) {
             timers.startSingleTimer(new Continue(transfer.id), Duration.ofNanos(waitNanos));
         }

@@ -3,7 +3,7 @@ package io.aitta.partition.replica.snapshot;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
-import io.aitta.partition.replica.remote.RequestCodec;
+import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
 import io.aitta.partition.transport.DataTransport;
@@ -129,7 +129,7 @@ public final class SnapshotTransport implements DataTransport.Listener {
             return request.setHistoryAfter(after.index());
         }
         var after = (Position.AfterRow) position;
-        var pull = SnapshotRequest.Pull.newBuilder().setPartition(RequestCodec.encode(after.partition()));
+        var pull = SnapshotRequest.Pull.newBuilder().setPartition(PartitionNames.encode(after.partition()));
         if (after.row() != null) {
             pull.setAfterRow(UnsafeByteOperations.unsafeWrap(after.row()));
         }
@@ -154,7 +154,7 @@ public final class SnapshotTransport implements DataTransport.Listener {
         return switch (request.getKindCase()) {
             case PULL ->
                 new Position.AfterRow(
-                        RequestCodec.decode(pull.getPartition()),
+                        PartitionNames.decode(pull.getPartition()),
                         pull.hasAfterRow() ? pull.getAfterRow().toByteArray() : null);
             case HISTORY_AFTER -> new Position.AfterEntry(request.getHistoryAfter());
             case AFTER_REQUEST -> new Position.AfterRequest(request.getAfterRequest());

@@ -8,8 +8,8 @@ import io.aitta.common.HeapPool;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.retention.RetentionPlans;
+import io.aitta.partition.replica.snapshot.SnapshotHistory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -303,12 +303,12 @@ class ChangeLogTest {
             state.evolve(new BinlogEvent.HistoryTrimmed(LogIndex.ZERO, i));
         }
         var history = state.history();
-        assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 1L << 40, 0))
+        assertThat(SnapshotHistory.after(history, 1_000, 1L << 40, 0))
                 .isEqualTo(984);
-        assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 600 << 20, 501))
+        assertThat(SnapshotHistory.after(history, 1_000, 600 << 20, 501))
                 .as("the index before the chunk that has entry 501")
                 .isEqualTo(489);
-        assertThat(BinlogRetention.snapshotHistoryAfter(history, 1_000, 400 << 20, 501))
+        assertThat(SnapshotHistory.after(history, 1_000, 400 << 20, 501))
                 .isEqualTo(984);
     }
 

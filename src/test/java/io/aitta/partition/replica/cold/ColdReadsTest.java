@@ -11,6 +11,7 @@ import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.FakeStore;
 import io.aitta.partition.replica.LiveGroup;
 import io.aitta.partition.replica.LiveNode;
@@ -26,6 +27,7 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.storage.rocksdb.Planted;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -56,7 +58,7 @@ class ColdReadsTest extends LiveGroup {
     void startWithASlowDisk() {
         start(new NodeId("n1"));
         node = nodes.get(0);
-        node.replicas.setClusterVersion(Release.CURRENT.maxVersion());
+        node.replicas.publish(new ClusterFacts(Release.CURRENT.maxVersion(), Set.of(), 0));
         coldReads = new ColdReads(Planted.slowDisk(node.store), 128) {
             @Override
             public Executor executor(IoThreads.Priority priority) {
@@ -185,7 +187,7 @@ class ColdReadsTest extends LiveGroup {
         writes.forEach(write -> node.write(P, write));
         node.store.flush();
         node.write(P, Commands.write("set", "hot", 0));
-        node.replicas.setColdReads(coldReads);
+        node.replicas.resources().setColdReads(coldReads);
     }
 
     private static List<String> keys(String prefix, int count) {

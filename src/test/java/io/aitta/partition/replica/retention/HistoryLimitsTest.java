@@ -5,6 +5,7 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.kv.Operations;
+import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.LiveGroup;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.LocalReplica;
@@ -16,6 +17,7 @@ import io.aitta.raft.Term;
 import io.aitta.storage.journal.Replays;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 import org.junit.jupiter.api.BeforeEach;
@@ -46,7 +48,7 @@ class HistoryLimitsTest extends LiveGroup {
 
     @Test
     void theHistoryIsTrimmedAtOnceOnLowDiskSpaceEvenIfABackupNeedsIt() {
-        n1.replicas.setLastBackup(1);
+        n1.replicas.publish(new ClusterFacts(0, Set.of(), 1));
         budgetBytes = 14 * MIB;
         assertThat(retention.mustShrink()).isFalse();
         checkpoint();

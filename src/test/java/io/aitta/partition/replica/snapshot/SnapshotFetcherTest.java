@@ -87,8 +87,9 @@ class SnapshotFetcherTest {
                 N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
         var log = KIT.<ReplicaLog.Command>createTestProbe();
         var snapshots = SnapshotTransport.start(receiver, new FakeHealth(), command -> {});
-        var fetch =
-                KIT.spawn(SnapshotFetcher.create(N2, local, snapshots, limits, ReplicaMetrics.none(), log.getRef()));
+        var target = FakeReplicas.target(local, log.getRef());
+        var fetch = KIT.spawn(
+                SnapshotFetcher.create(N2, target, local.resources(), snapshots, limits, ReplicaMetrics.none()));
         log.expectTerminated(fetch);
         assertThat(limits.beginFetch()).isTrue();
     }
@@ -208,19 +209,20 @@ class SnapshotFetcherTest {
     /** Copies {@link #P} to a store, and returns when the fetch has stopped. */
     private ReplicaLog.Fetched fetch(RocksStore target) {
         replica(from, replicasOfSender);
-        var server = KIT.spawn(SnapshotServer.create(replicasOfSender, new SnapshotLimits(1, 0)));
+        var server = KIT.spawn(SnapshotServer.create(replicasOfSender::get, replicasOfSender.resources(), new SnapshotLimits(1, 0)));
         connect();
         SnapshotTransport.start(sender, new FakeHealth(), server::tell);
         var health = FakeHealth.where(node -> isReachable.getAsBoolean());
         assertThat(limits.beginFetch()).isTrue();
         var log = KIT.<ReplicaLog.Command>createTestProbe();
+        var local = replica(target, new LocalReplicas());
         var fetch = KIT.spawn(SnapshotFetcher.create(
                 N2,
-                replica(target, new LocalReplicas()),
+                FakeReplicas.target(local, log.getRef()),
+                local.resources(),
                 SnapshotTransport.start(receiver, health, command -> {}),
                 limits,
-                ReplicaMetrics.none(),
-                log.getRef()));
+                ReplicaMetrics.none()));
         var fetched = log.expectMessageClass(ReplicaLog.Fetched.class, Duration.ofSeconds(60));
         log.expectTerminated(fetch, Duration.ofSeconds(60));
         KIT.stop(server);

@@ -47,9 +47,9 @@ class SnapshotLimitsTest {
     void theDefaultBandwidthIsTheShareThatClientsLeaveUnused() {
         var limits = SnapshotLimits.read(TestSettings.with(Map.of()));
         var replicas = new LocalReplicas();
-        limits.yieldTo(new ClientDelays(replicas, () -> SECOND, Runnable::run));
+        limits.yieldTo(new ClientDelays(replicas.resources(), () -> SECOND, Runnable::run));
         assertThat(limits.sending.nanosAfter(1024 * MIB, 0)).isEqualTo(SECOND - BURST_NANOS);
-        replicas.readsServed.increment();
+        replicas.resources().counters().readsServed().increment();
         assertThat(limits.sending.nanosAfter(1024 * MIB, SECOND)).isEqualTo(2 * SECOND - BURST_NANOS);
     }
 

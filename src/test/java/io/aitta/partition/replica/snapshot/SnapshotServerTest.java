@@ -77,7 +77,7 @@ class SnapshotServerTest {
             var set = Operations.set(ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null);
             Entries.apply(rows, 1, List.of(set));
         }
-        server = KIT.spawn(SnapshotServer.create(replicas, new SnapshotLimits(1, 0)));
+        server = KIT.spawn(SnapshotServer.create(replicas::get, replicas.resources(), new SnapshotLimits(1, 0)));
     }
 
     @AfterEach
@@ -187,7 +187,7 @@ class SnapshotServerTest {
     @Test
     void aRowThatIsLargerThanAChunkUsesUpTheFollowingRequests() {
         KIT.stop(server);
-        server = KIT.spawn(SnapshotServer.create(replicas, new SnapshotLimits(1, 0, 1_000, Duration.ofSeconds(5))));
+        server = KIT.spawn(SnapshotServer.create(replicas::get, replicas.resources(), new SnapshotLimits(1, 0, 1_000, Duration.ofSeconds(5))));
         int bytes = ((Chunk) ask(1, null)).rows().rows().length;
         assertThat(bytes).isGreaterThan(3_000);
         for (int i = 1; i < bytes / 1_000; i++) {

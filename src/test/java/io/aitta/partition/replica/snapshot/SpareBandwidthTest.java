@@ -23,7 +23,7 @@ class SpareBandwidthTest {
 
     private final LocalReplicas replicas = FakeReplicas.node(new NodeClock(() -> now / 1_000_000, () -> now));
     private final Queue<Runnable> probes = new ArrayDeque<>();
-    private final SpareBandwidth spare = new SpareBandwidth(new ClientDelays(replicas, () -> commitNanos, probes::add));
+    private final SpareBandwidth spare = new SpareBandwidth(new ClientDelays(replicas.resources(), () -> commitNanos, probes::add));
 
     @Test
     void withoutClientsASlowDiskDoesNotLowerTheRate() {
@@ -59,7 +59,7 @@ class SpareBandwidthTest {
     private long rateAfterSeconds(int seconds) {
         long rate = 0;
         for (long end = now + seconds * SECOND; now < end; now += INTERVAL_NANOS) {
-            replicas.readsServed.add(hasClients ? 1 : 0);
+            replicas.resources().counters().readsServed().add(hasClients ? 1 : 0);
             rate = spare.bytesPerSecond(now);
             while (hasIdleThread && !probes.isEmpty()) {
                 probes.remove().run();

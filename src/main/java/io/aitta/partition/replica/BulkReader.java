@@ -1,0 +1,20 @@
+package io.aitta.partition.replica;
+
+import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.Query;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** Serves the reads that take too long for a replica's thread: pages of scans, counts and changes. Thread-safe. */
+public interface BulkReader {
+    /**
+     * Starts a read if the replica may serve it now. Does not block.
+     *
+     * @param then called once if the read was started, by any thread. The argument is empty if the replica has lost the
+     *     right to serve the read meanwhile, so that it must be routed again
+     * @return whether the read was started
+     */
+    boolean tryStart(
+            LocalReplica replica, Query query, ReadLevel level, long deadlineNanos, Consumer<Optional<BulkReply>> then);
+}

@@ -1,0 +1,340 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.Queries;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.resources.NodeResources;
+import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.raft.Status;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.StoreException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether one replica may serve a read without asking other replicas, and serves the read on the calling
+ * thread. So a strong read needs no message to an actor.
+ *
+ * <p>Every read checks its condition, takes a snapshot of the store, and checks the condition again. The condition is a
+ * valid lease, or data that is fresh enough for the read level. A check of the lease loads the {@link ReplicaStatus}
+ * once, and reads the clock only afterwards. {@link ReplicaProgress} has the rules for the writer. Thread-safe.
+ */
+public final class ReadGate {
+    /**
+     * The result of a read.
+     *
+     * @param index no value that was read is newer than the log entry at this index
+     * @param strong whether the leader lease was valid during the read
+     */
+    public record Reading(List<GetOutcome> outcomes, long index, boolean strong) {}
+
+    /**
+     * After corruption was found on this node, reads wait this long for another replica to become primary. A primary
+     * transfer takes much less time.
+     */
+    static final long CORRUPT_GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** {@link #readFirst} begins no further read after this much time. */
+    private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    /**
+     * The maximum number of threads of the client ports that run Redis read commands on this replica at once. Further
+     * reads wait in the replica's queue, so that slow reads cannot occupy all threads. The Redis port has this many
+     * workers by default, and starts more only while some of them are busy with slow reads.
+     */
+    private static final int MAX_CONCURRENT_COMMANDS =
+            Math.max(2, Math.min(16, Runtime.getRuntime().availableProcessors()));
+
+    private final NodeId self;
+    private final PartitionId id;
+    private final ReplicaStore store;
+    private final ReplicaProgress progress;
+    private final NodeResources resources;
+    private final NodeClock clock;
+    private final LongAdder readsServed;
+    private final StalenessTracker staleness = new StalenessTracker();
+    private final Semaphore commands = new Semaphore(MAX_CONCURRENT_COMMANDS);
+
+    ReadGate(NodeId self, PartitionId id, ReplicaStore store, ReplicaProgress progress, NodeResources resources) {
+        this.self = self;
+        this.id = id;
+        this.store = store;
+        this.progress = progress;
+        this.resources = resources;
+        this.clock = resources.clock();
+        this.readsServed = resources.counters().readsServed();
+    }
+
+    /** Stores evidence of how fresh this replica is: see {@link StalenessTracker}. */
+    public void offerEvidence(long index, long sentNanos) {
+        staleness.offer(index, sentNanos, progress.appliedIndex());
+    }
+
+    /**
+     * Whether this replica's log has all entries that a read session has seen, so that the read only has to wait until
+     * they are applied. False on the primary, and for other read levels.
+     */
+    public boolean isAboutToReach(ReadLevel level) {
+        var now = progress.raft();
+        return level instanceof ReadLevel.Session session
+                && !leavesReadsToPeers()
+                && now != null
+                && now.role() != Status.Role.PRIMARY
+                && now.primary().isPresent()
+                && now.membership().contains(self)
+                && now.lastIndex().value() >= session.index();
+    }
+
+    /**
+     * The read level to enforce once a router has sent a read to this replica. The router has found no better replica,
+     * so an eventual read without a staleness bound is served from whatever was applied, even if this replica is not a
+     * member of its group.
+     */
+    ReadLevel asChosen(ReadLevel level) {
+        return ReadLevel.EVENTUAL.equals(level) && hasApplied() ? new ReadLevel.Session(0) : level;
+    }
+
+    /**
+     * Serves a read on the calling thread, which belongs to a client port. Returns empty if this replica may not serve
+     * the read now, or if too many port threads are already running commands on it. The read then waits in the
+     * replica's queue, so slow reads cannot use up the port threads.
+     *
+     * @param acceptsPart whether the result may have only the first outcomes, as that of {@link #readFirst} may
+     * @throws RowReader.NotCached if the read would wait for the disk. The caller then sends the read to the replica's
+     *     actor, which loads its rows
+     */
+    public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
+        return resources
+                .coldReads()
+                .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
+                .filter(reading -> acceptsPart || reading.outcomes().size() == gets.size());
+    }
+
+    private Optional<Reading> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
+        if (gets.stream().allMatch(Queries::needsOnlyValue)) {
+            return read(gets, level);
+        }
+        if (!commands.tryAcquire()) {
+            return Optional.empty();
+        }
+        try {
+            return acceptsPart ? readFirst(gets, level) : read(gets, level);
+        } finally {
+            commands.release();
+        }
+    }
+
+    /**
+     * Reads keys, if this replica may serve the read without asking other replicas. Returns empty otherwise.
+     *
+     * @throws io.aitta.kv.WrongPartition if this replica does not own all of the keys
+     */
+    public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
+        return readChecked(level, permission -> readApplied(gets, permission), unused -> {});
+    }
+
+    /**
+     * Like {@link #read(List, ReadLevel)}, but serves only a prefix of the reads, at least one, if they are slow or
+     * their results are large. Otherwise a pipeline of ZCOUNT commands would keep other clients waiting, and a pipeline
+     * of XRANGE commands would fill the heap.
+     */
+    public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
+        return gets.stream().allMatch(Queries::needsOnlyValue)
+                ? read(gets, level)
+                : readChecked(level, permission -> readForOneTurn(gets, permission), unused -> {});
+    }
+
+    private Reading readForOneTurn(List<GetOperation> gets, Permission permission) {
+        long begun = clock.nanos();
+        var outcomes = new ArrayList<GetOutcome>();
+        long bytes = 0;
+        do {
+            GetOutcome outcome;
+            try {
+                outcome = readApplied(List.of(gets.get(outcomes.size())), permission)
+                        .outcomes()
+                        .get(0);
+            } catch (RowReader.NotCached cold) {
+                if (outcomes.isEmpty()) {
+                    throw cold;
+                }
+                break;
+            }
+            outcomes.add(outcome);
+            bytes += outcome.getSerializedSize();
+        } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && clock.nanos() - begun < TURN_NANOS);
+        return new Reading(outcomes, progress.newestIndex(), permission.isLease);
+    }
+
+    /**
+     * Reads if this replica may serve reads at this level without asking other replicas. This is checked again after
+     * the read, because the machine may have paused meanwhile. The data could then be older than allowed, or the lease
+     * could have expired.
+     *
+     * @param reading reads the data; its argument tells whether the leader lease is valid
+     * @param otherwise receives the result if the second check fails, for example to close it
+     */
+    public <T> Optional<T> read(ReadLevel level, Function<Boolean, T> reading, Consumer<T> otherwise) {
+        return readChecked(level, permission -> reading.apply(permission.isLease), otherwise);
+    }
+
+    private <T> Optional<T> readChecked(ReadLevel level, Function<Permission, T> reading, Consumer<T> otherwise) {
+        try {
+            return leavesReadsToPeers() ? Optional.empty() : readIfAllowed(level, reading, otherwise);
+        } catch (StoreException failure) {
+            // This may be the read that has found the corruption.
+            if (leavesReadsToPeers()) {
+                return Optional.empty();
+            }
+            throw failure;
+        }
+    }
+
+    /**
+     * Whether this node has corrupt data, and another replica can serve reads now or soon. If no other replica can,
+     * this replica serves what it can still read: checksums keep it from returning wrong values.
+     */
+    public boolean leavesReadsToPeers() {
+        Long since = resources.corruptSinceNanos();
+        if (since == null) {
+            return false;
+        }
+        var now = progress.raft();
+        if (now == null) {
+            return store.applyState().getMembership().getVotersList().stream()
+                    .anyMatch(voter -> !voter.equals(self.value()));
+        }
+        boolean awaitsTransfer = now.membership().voters().size() > 1
+                && now.quorumReachable()
+                && clock.nanos() - since < CORRUPT_GRACE_NANOS;
+        return awaitsTransfer
+                || now.primary().filter(primary -> !primary.equals(self)).isPresent();
+    }
+
+    private <T> Optional<T> readIfAllowed(ReadLevel level, Function<Permission, T> reading, Consumer<T> otherwise) {
+        if (isFreshEnough(level)) {
+            var read = new Permission(false, () -> isFreshEnough(level)).read(reading, otherwise);
+            if (read.isPresent()) {
+                return read;
+            }
+        }
+        var before = progress.open();
+        if (before == null || !before.isLeased(clock) || isAboutToApply(level, before.raft())) {
+            return Optional.empty();
+        }
+        BooleanSupplier isStillLeased = () -> {
+            var after = progress.open();
+            return after != null
+                    && after.isLeased(clock)
+                    && after.raft().term().equals(before.raft().term());
+        };
+        return new Permission(true, isStillLeased).read(reading, otherwise);
+    }
+
+    /**
+     * The condition under which a read is served: a valid lease, or data that is fresh enough. The condition must still
+     * hold after the read has taken its snapshot of the store.
+     */
+    private static final class Permission {
+        final boolean isLease;
+        private final BooleanSupplier holds;
+        /** The result of {@link #recheck}; null if that was not called. */
+        private @Nullable Boolean hasHeld;
+
+        Permission(boolean isLease, BooleanSupplier holds) {
+            this.isLease = isLease;
+            this.holds = holds;
+        }
+
+        /**
+         * Checks the condition again. A read calls this as soon as it has its snapshot of the store, because the rest
+         * of the read may outlast the lease.
+         */
+        void recheck() {
+            hasHeld = holds.getAsBoolean();
+        }
+
+        <T> Optional<T> read(Function<Permission, T> reading, Consumer<T> otherwise) {
+            T read = reading.apply(this);
+            if (hasHeld == null ? holds.getAsBoolean() : hasHeld) {
+                return Optional.of(read);
+            }
+            otherwise.accept(read);
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Whether a read must wait because its read session has seen the index of a FAST write that is in this log, but not
+     * applied yet. If that write was lost with an earlier primary, the log may end before its index, and the read does
+     * not wait.
+     */
+    private boolean isAboutToApply(ReadLevel level, Status now) {
+        return level instanceof ReadLevel.Session session
+                && session.index() > progress.appliedIndex()
+                && session.index() <= Math.max(now.lastIndex().value(), progress.applyingIndex());
+    }
+
+    /** The rejection of a read when the store fails, for example because a block is corrupt. */
+    public Rejection unreadable(RuntimeException failure) {
+        return new Rejection(
+                ErrorReason.NO_PRIMARY,
+                "the replica of " + id + " on " + self + " could not be read: " + failure.getMessage());
+    }
+
+    /** Whether this replica has applied enough for a read level. It need not be primary. */
+    private boolean isFreshEnough(ReadLevel level) {
+        if (level instanceof ReadLevel.Session session) {
+            return session.index() <= progress.appliedIndex() && hasApplied();
+        }
+        if (level instanceof ReadLevel.Live live) {
+            return live.index() <= progress.appliedIndex() && hasApplied() && progress.getsNewEntries();
+        }
+        return level instanceof ReadLevel.Eventual eventual
+                && isMember()
+                && hasApplied()
+                && (eventual.maxStalenessMillis() == 0 || isWithin(eventual.maxStalenessMillis()));
+    }
+
+    /**
+     * Whether the replica's data is at most this old. False if the machine may have paused in that time, because the age is then
+     * unknown.
+     */
+    private boolean isWithin(long maxStalenessMillis) {
+        long nanos = TimeUnit.MILLISECONDS.toNanos(maxStalenessMillis);
+        long now = clock.nanos();
+        return staleness.isWithin(nanos, progress.appliedIndex(), now) && !clock.hasJumpedSince(now - nanos);
+    }
+
+    /** Whether anything was applied. Otherwise the replica may be about to receive a snapshot. */
+    private boolean hasApplied() {
+        return progress.appliedIndex() > 0;
+    }
+
+    /** Whether the replica belongs to its group. If not, it may lag far behind without knowing. */
+    private boolean isMember() {
+        var now = progress.raft();
+        return now != null && now.membership().contains(self);
+    }
+
+    private Reading readApplied(List<GetOperation> gets, Permission permission) {
+        var outcomes = store.get(gets, clock.millis(), permission::recheck);
+        readsServed.add(outcomes.size());
+        return new Reading(outcomes, progress.newestIndex(), permission.isLease);
+    }
+}

@@ -452,8 +452,7 @@ final class Node implements AutoCloseable {
         long lastBackupMillis = topology.lastBackup()
                 .map(backup -> backup.getStartedMillis())
                 .orElse(replicas.cluster().lastBackupMillis());
-        replicas.publish(new ClusterFacts(
-                topology.knownClusterVersion(), KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis));
+        replicas.publish(new ClusterFacts(KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis));
     }
 
     /**

@@ -297,10 +297,6 @@ public final class LocalReplica implements SnapshotSource {
         return node.cluster().tablesAnnouncingExpired().contains(id.table());
     }
 
-    int clusterVersion() {
-        return node.cluster().version();
-    }
-
     int subscribersOf(Publication message) {
         return node.publications().subscribersOf(id.table(), message);
     }

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.RowBatch;
@@ -41,6 +42,10 @@ import org.rocksdb.WriteBatch;
  *
  * <p>One thread at a time may {@link #write}, or write through. Any thread reads and writes back. Methods that throw
  * {@link RocksDBException} must be called inside the {@link CloseGuard}.
+ *
+ * <p>The invariants are checked on the thread that writes, before it changes anything. So a violation fails that
+ * replica's write, and leaves the cache consistent for the other replicas. A write-back checks nothing, because it runs
+ * on the threads of other replicas and of the node.
  */
 class CachedRows {
     /** The cache epoch while clean rows are not used: during a write-through, or if the cache is disabled. */
@@ -64,7 +69,15 @@ class CachedRows {
     /** Held while the replica's rows in RocksDB change. */
     private final ReentrantLock writing = new ReentrantLock();
 
-    /** Replaced under this object's monitor, which is never held while RocksDB is called. */
+    /**
+     * Replaced under this object's monitor, which is never held while RocksDB is called.
+     *
+     * <ul>
+     *   <li>Invariant: the dirty rows are those of consecutive entries, and all have the data id of the apply state.
+     *   <li>Invariant: there are no dirty rows during a write-through. Their write-back would undo its changes.
+     *   <li>Invariant: RocksDB's apply state is changed directly only during a write-through, and by its thread.
+     * </ul>
+     */
     private volatile State state;
 
     CachedRows(RowCache cache, long id, PartitionId partition, ApplyStateRecord applyState) {
@@ -83,6 +96,7 @@ class CachedRows {
 
     /** Applies an entry's rows with the next apply state. If it fails, neither has changed. */
     final void write(RowBatch entry, ApplyStateRecord next) throws RocksDBException {
+        checkFollows(next);
         long bytes = DirtyRows.bytesOf(entry);
         if (!entry.deletedRanges().isEmpty() || !cache.admits(bytes)) {
             writeThrough(CloseGuard.withoutResult(() -> {
@@ -93,11 +107,27 @@ class CachedRows {
             }));
             return;
         }
+        Invariant.check(state.epoch != BYPASS, "an entry is cached during a write-through");
         cache.reserve(bytes);
         synchronized (this) {
             state = new State(state.active.plus(entry, bytes, next), state.frozen, state.generation, state.epoch);
         }
         cache.writeBackIfDue();
+    }
+
+    private void checkFollows(ApplyStateRecord next) {
+        var last = applyState();
+        long step = next.getAppliedIndex() - last.getAppliedIndex();
+        Invariant.check(
+                step == 0 || step == 1,
+                "the rows of entry %d follow those of entry %d",
+                next.getAppliedIndex(),
+                last.getAppliedIndex());
+        Invariant.check(
+                next.getDataId() == last.getDataId(),
+                "rows with data id %d follow rows with data id %d",
+                next.getDataId(),
+                last.getDataId());
     }
 
     /**
@@ -108,6 +138,7 @@ class CachedRows {
         writing.lock();
         try {
             writeBack();
+            checkWrittenBack();
             beginGeneration(BYPASS);
             try {
                 return action.run();
@@ -119,8 +150,16 @@ class CachedRows {
         }
     }
 
+    /** Tests override this, to prove that their model finds the lost rows too. */
+    void checkWrittenBack() {
+        var now = state;
+        Invariant.check(now.active.isEmpty() && now.frozen.isEmpty(), "a write-through begins with dirty rows");
+    }
+
     /** Writes a batch together with the next apply state. Only for the action of {@link #writeThrough}. */
     final void commit(WriteBatch batch, ApplyStateRecord next) throws RocksDBException {
+        Invariant.check(
+                writing.isHeldByCurrentThread() && state.epoch == BYPASS, "a commit outside of a write-through");
         batch.put(applyStateKey, next.toByteArray());
         engine.write(batch);
         synchronized (this) {

@@ -7,7 +7,6 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Release;
 import io.aitta.common.SizeLimits;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
@@ -222,7 +221,6 @@ final class ShellNode {
                     "data-inbox");
             var snapshotLimits = new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
             Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
-            replicas.publish(new ClusterFacts(Release.CURRENT.maxVersion(), Set.of(), 0));
             var transport = new RaftTransport(id, replicas, world::ids, this::transport);
             inbox = spawn(
                     Behaviors.receiveMessage(batch -> {

@@ -523,6 +523,14 @@ final class CacheWorld implements AutoCloseable {
             }
         }
 
+        /** The model must find a planted bug without the help of this check. */
+        @Override
+        void checkWrittenBack() {
+            if (planted == Bug.NONE) {
+                super.checkWrittenBack();
+            }
+        }
+
         @Override
         long epochFrom(long generation) {
             boolean isKept = planted == Bug.CLEAN_ROWS_SURVIVE_RANGE_DELETION && step == Step.RANGE_DELETION

@@ -6,12 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.common.NodeId;
-import io.aitta.common.Release;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.kv.rows.RowLayout;
-import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.FakeStore;
 import io.aitta.partition.replica.LiveGroup;
 import io.aitta.partition.replica.LiveNode;
@@ -27,7 +25,6 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.storage.rocksdb.Planted;
 import java.util.List;
 import java.util.Queue;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -58,7 +55,6 @@ class ColdReadsTest extends LiveGroup {
     void startWithASlowDisk() {
         start(new NodeId("n1"));
         node = nodes.get(0);
-        node.replicas.publish(new ClusterFacts(Release.CURRENT.maxVersion(), Set.of(), 0));
         coldReads = new ColdReads(Planted.slowDisk(node.store), 128) {
             @Override
             public Executor executor(IoThreads.Priority priority) {

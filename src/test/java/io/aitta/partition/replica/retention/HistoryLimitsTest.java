@@ -48,7 +48,7 @@ class HistoryLimitsTest extends LiveGroup {
 
     @Test
     void theHistoryIsTrimmedAtOnceOnLowDiskSpaceEvenIfABackupNeedsIt() {
-        n1.replicas.publish(new ClusterFacts(0, Set.of(), 1));
+        n1.replicas.publish(new ClusterFacts(Set.of(), 1));
         budgetBytes = 14 * MIB;
         assertThat(retention.mustShrink()).isFalse();
         checkpoint();

@@ -727,12 +727,13 @@ class ReplicaTest {
     @Test
     void aStoppingReplicaRejectsAllWaitingRequests() {
         write(2, false);
-        read(ReadLevel.STRONG);
-        // This gives the replica time to receive both requests.
-        requester.expectNoMessage(Duration.ofMillis(20));
+        // The third read does not fit. Its rejection shows that the replica has received the other requests.
+        IntStream.range(0, 3).forEach(i -> read(ReadLevel.STRONG));
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.OVERLOADED);
         KIT.stop(front);
-        assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
-        assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
+        for (int i = 0; i < 3; i++) {
+            assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
+        }
     }
 
     // ---- helpers ------------------------------------------------------------------------------------------------

@@ -145,7 +145,6 @@ public final class SlotReader {
 
     /**
      * A random key of a bucket. Empty if the bucket has none, or if the chosen key and those that follow it have expired.
-     * The caller must check that {@link io.aitta.common.Feature#RANDOM_SEEK} is enabled.
      */
     public CompletionStage<Optional<ByteString>> randomKey(int bucket, long deadlineNanos) {
         var selection = Selection.fromRandomKeyOf(bucket);

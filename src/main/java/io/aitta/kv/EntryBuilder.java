@@ -26,7 +26,7 @@ final class EntryBuilder {
     private final Capacity capacity;
     private final WorkMemory.Claim claim;
     private final MeteredRows rows;
-    private final KeySpace keys;
+    private final WriteView keys;
     private final OperationRunner runner;
     private final Waiters waiters;
     private final long timestampMillis;
@@ -52,7 +52,7 @@ final class EntryBuilder {
     EntryBuilder(
             LogTail before,
             Capacity capacity,
-            KeySpace keys,
+            WriteView keys,
             WorkMemory.Claim claim,
             OperationRunner runner,
             Waiters waiters) {
@@ -104,7 +104,7 @@ final class EntryBuilder {
 
     /** A view of the changes of the current operation. */
     List<Change> ownChanges() {
-        return keys.ownChanges();
+        return keys.writes().ownChanges();
     }
 
     boolean hasWritten() {
@@ -128,7 +128,7 @@ final class EntryBuilder {
     /** Keeps the writes of the current operation, without checking that they fit. */
     void commit() {
         if (!waiters.isEmpty()) {
-            waiters.changed(keys.ownChanges());
+            waiters.changed(keys.writes().ownChanges());
         }
         keys.commit();
     }
@@ -234,7 +234,7 @@ final class EntryBuilder {
 
     /** All changes of the entry. */
     List<Change> changes() {
-        return keys.changes();
+        return keys.writes().changes();
     }
 
     /**
@@ -253,10 +253,10 @@ final class EntryBuilder {
         effects.setTimestampMillis(endMillis)
                 .setRevision(keys.revision())
                 .setSessionFloorMillis(sessions.floorMillis())
-                .addAllChanges(keys.changes())
+                .addAllChanges(keys.writes().changes())
                 .addAllSessions(updates);
-        if (!keys.published().isEmpty()) {
-            effects.setPublished(Published.newBuilder().setSequence(position()).addAllMessages(keys.published()));
+        if (!keys.writes().published().isEmpty()) {
+            effects.setPublished(Published.newBuilder().setSequence(position()).addAllMessages(keys.writes().published()));
         }
         return new Built(
                 effects,

@@ -204,17 +204,11 @@ public final class Evaluator {
 
     private EntryBuilder beginEntry(EntryBuilder.Capacity capacity) {
         var claim = settings.workMemory().claim();
-        var rows = new MeteredRows(pending.over(store), tail.slots(), settings.timeLimit(), claim);
-        if (pending.isPoolFull() && !settings.isEssential()) {
-            rows.claimEarly();
-        }
-        rows.rejectGrowth(growthRejection);
-        var keys = new KeySpace(rows, tail.slots(), clock.millis(), tail.revision(), tail.mayHoldCollections());
-        keys.countSubscribersWith(settings.subscribers());
-        keys.announceExpired(settings.announcesExpired().getAsBoolean());
-        keys.startFollowingAt(tail.following());
-        keys.onPrimary(clock, removals);
-        keys.seed(tail.nextPosition());
+        boolean claimsEarly = pending.isPoolFull() && !settings.isEssential();
+        var rows = MeteredRows.ofEntry(
+                pending.over(store), tail.slots(), settings.timeLimit(), claim, claimsEarly, growthRejection);
+        var keys = WriteView.ofEntry(
+                rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
         var runner = new OperationRunner(keys, settings.deferral(), tail.nextPosition(), growthRejection.isPresent());
         return new EntryBuilder(tail, capacity, keys, claim, runner, waiters);
     }

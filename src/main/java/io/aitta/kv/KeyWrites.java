@@ -36,7 +36,7 @@ import java.util.OptionalLong;
  * The writes of the gRPC API that go to one partition. Each is an entry in {@link #ALL}, and a function from its request
  * to its response, without the header. Expired keys are treated as missing.
  */
-record KeyWrites(KeySpace keys, TableSettings table) {
+record KeyWrites(WriteView keys, TableSettings table) {
     static final List<GrpcWrite<?>> ALL = List.of(
             ofKey(SetRequest.getDefaultInstance(), GROW, KeyWrites::checkSet, KeyWrites::set)
                     .ifFast(set -> SetResponse.newBuilder()

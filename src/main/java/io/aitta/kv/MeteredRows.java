@@ -82,7 +82,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      */
     private static final int STEP_BYTES = 2 << 20;
 
-    /** Replaces {@link #STEP_BYTES} after {@link #claimEarly}. With 4,000 primaries, the free steps take 16 MiB. */
+    /** Replaces {@link #STEP_BYTES} if an entry claims early. With 4,000 primaries, the free steps take 16 MiB. */
     private static final int SHORT_STEP_BYTES = 4 << 10;
 
     private final WorkMemory.Claim memory;
@@ -90,14 +90,14 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     private final RowReader view;
     private final SlotRange slots;
     private final TimeLimit timeLimit;
+    private final boolean isRead;
+    private final boolean claimsEarly;
+    private final Optional<String> growthRejection;
 
     private int maxBytes = SizeLimits.DEFAULT_REQUEST;
-    private boolean isRead;
 
     /** How many more bytes the current operation may {@link #hold} before it must claim more {@link WorkMemory}. */
-    private long grantedBytes = STEP_BYTES;
-
-    private boolean claimsEarly;
+    private long grantedBytes;
 
     private long readBytes;
     private long rowBytes;
@@ -116,15 +116,51 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     /** The extra time that the scripts of the current operation have earned: see {@link TimeLimit}. */
     private long earnedNanos;
 
-    private Optional<String> growthRejection = Optional.empty();
-
-    /** @param base the rows before this entry */
-    MeteredRows(RowReader base, SlotRange slots, TimeLimit timeLimit, WorkMemory.Claim memory) {
+    private MeteredRows(
+            RowReader base,
+            SlotRange slots,
+            TimeLimit timeLimit,
+            WorkMemory.Claim memory,
+            boolean isRead,
+            boolean claimsEarly,
+            Optional<String> growthRejection) {
         this.memory = memory;
         this.timeLimit = timeLimit;
-        checkedNanos = timeLimit.clock().getAsLong();
         this.slots = slots;
+        this.isRead = isRead;
+        this.claimsEarly = claimsEarly;
+        this.growthRejection = growthRejection;
+        grantedBytes = claimsEarly ? SHORT_STEP_BYTES : STEP_BYTES;
+        checkedNanos = timeLimit.clock().getAsLong();
         view = batch.over(base);
+    }
+
+    /**
+     * The rows of a read-only request, which has no read limit: each row repeats its key, so a reply of the maximum
+     * size may need several times as many bytes of rows.
+     */
+    static MeteredRows ofRead(RowReader rows, SlotRange slots, TimeLimit timeLimit, WorkMemory.Claim memory) {
+        return new MeteredRows(rows, slots, timeLimit, memory, true, false, Optional.empty());
+    }
+
+    /**
+     * @param base the rows before this entry
+     * @param claimsEarly whether all operations of the entry together may hold only {@link #SHORT_STEP_BYTES} without
+     *     claiming {@link WorkMemory}
+     * @param growthRejection the message with which {@link #requireDiskSpace} fails; empty if no disk is nearly full
+     */
+    static MeteredRows ofEntry(
+            RowReader base,
+            SlotRange slots,
+            TimeLimit timeLimit,
+            WorkMemory.Claim memory,
+            boolean claimsEarly,
+            Optional<String> growthRejection) {
+        return new MeteredRows(base, slots, timeLimit, memory, false, claimsEarly, growthRejection);
+    }
+
+    SlotRange slots() {
+        return slots;
     }
 
     RuntimeException timeLimitExceeded() {
@@ -138,23 +174,6 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     RowBatch batch() {
         return batch;
-    }
-
-    /**
-     * Lifts the read limit, for a read-only request. Each row repeats its key, so a reply of the maximum size may need
-     * several times as many bytes of rows.
-     */
-    void allowAnyReads() {
-        isRead = true;
-    }
-
-    /**
-     * Lets all operations of the entry together hold only {@link #SHORT_STEP_BYTES} without claiming {@link WorkMemory}. Must
-     * be called before the first operation.
-     */
-    void claimEarly() {
-        claimsEarly = true;
-        grantedBytes = SHORT_STEP_BYTES;
     }
 
     /**
@@ -260,10 +279,6 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         scriptNanos += nanos;
         busyNanos = Math.max(busyNanos, busyNanosBeforeScript + nanos);
         checkedNanos = timeLimit.clock().getAsLong();
-    }
-
-    void rejectGrowth(Optional<String> reason) {
-        growthRejection = reason;
     }
 
     void requireDiskSpace() {

@@ -21,7 +21,7 @@ import java.util.List;
  * {@link Invariant.Broken}. After either one, the state of the evaluator cannot be trusted, and its replica must stop.
  */
 final class OperationRunner {
-    private final KeySpace keys;
+    private final WriteView keys;
     private final Deferral deferral;
     private final long position;
     private final boolean rejectsGrowth;
@@ -31,7 +31,7 @@ final class OperationRunner {
      * @param position the entry's {@link LogTail#position}
      * @param rejectsGrowth whether a disk is nearly full
      */
-    OperationRunner(KeySpace keys, Deferral deferral, long position, boolean rejectsGrowth) {
+    OperationRunner(WriteView keys, Deferral deferral, long position, boolean rejectsGrowth) {
         this.keys = keys;
         this.deferral = deferral;
         this.position = position;
@@ -95,14 +95,14 @@ final class OperationRunner {
         }
         var outcome = Outcome.newBuilder();
         OperationType.of(operation).action().run(operation, keys, outcome);
-        if (operation.hasWait() && !keys.ownChanges().isEmpty()) {
+        if (operation.hasWait() && !keys.writes().ownChanges().isEmpty()) {
             // The last change is that of the source key. If the pop has deleted the key, the change has the
             // key's expiry time only as the time of the stale expiry index entry.
-            var source = requireNonNull(Iterables.getLast(keys.ownChanges()));
+            var source = requireNonNull(Iterables.getLast(keys.writes().ownChanges()));
             outcome.setSourceExpiresAtMillis(
                     Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
         }
-        return outcome.setPublishedIn(keys.hasPublished() ? position : 0).build();
+        return outcome.setPublishedIn(keys.writes().hasPublished() ? position : 0).build();
     }
 
     private static Execution failed(ErrorReason reason, String message) {

@@ -9,13 +9,11 @@ import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Protos;
-import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.types.Expiry;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Operation.KindCase;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -45,7 +43,7 @@ record OperationType(
      */
     @FunctionalInterface
     interface Action {
-        void run(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected;
+        void run(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected;
     }
 
     private static final Map<KindCase, OperationType> TYPES = new EnumMap<>(KindCase.class);
@@ -100,7 +98,7 @@ record OperationType(
         }
     }
 
-    private static void redis(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
+    private static void redis(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
         keys.lookups().clear();
         outcome.setRedis(DataCommands.run(operation.getRedis(), keys, null))
                 .setHits(keys.lookups().hits())
@@ -111,7 +109,7 @@ record OperationType(
      * Puts back elements that a blocking pop has taken but its client did not get. If the pop has emptied the key, the
      * key is created again with its former expiry time, unless that time has passed.
      */
-    private static void putBack(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
+    private static void putBack(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
         var key = DataCommands.keysOf(operation.getRedis().getCommands(0)).get(0);
         long expiresAtMillis = operation.getPutBack().getExpiresAtMillis();
         if (expiresAtMillis == 0 || keys.get(key).isPresent()) {
@@ -124,7 +122,7 @@ record OperationType(
         }
     }
 
-    private static void deleteRange(Operation operation, KeySpace keys, Outcome.Builder outcome) {
+    private static void deleteRange(Operation operation, WriteView keys, Outcome.Builder outcome) {
         var span = new KeySpan(
                 operation.getDeleteRange().getFrom(), operation.getDeleteRange().getTo());
         var deleted = DeleteRangeOutcome.newBuilder();
@@ -140,32 +138,12 @@ record OperationType(
         return limit >= 1 && limit <= MAX_LOOKED_AT;
     }
 
-    private static void removeExpired(Operation operation, KeySpace keys, Outcome.Builder outcome) {
-        int limit = operation.getRemoveExpired().getLimit();
-        int lookedAt = 0;
-        int removed = 0;
-        for (var entry : keys.dueEntries(limit)) {
-            try {
-                int fields = keys.deleteDueFields(entry, limit - lookedAt);
-                removed += fields == 0 && keys.deleteDue(entry) ? 1 : 0;
-                lookedAt += Math.max(1, fields);
-            } catch (RowReader.NotCached cold) {
-                if (lookedAt == 0) {
-                    throw cold;
-                }
-                // Stop here, but keep the earlier removals. This key is untouched, because a removal reads all rows of
-                // a key before it writes any.
-                keys.yieldNow();
-            }
-            if (lookedAt == limit || keys.shouldYield()) {
-                break;
-            }
-        }
+    private static void removeExpired(Operation operation, WriteView keys, Outcome.Builder outcome) {
         outcome.setRemoveExpired(
-                RemoveExpiredOutcome.newBuilder().setRemoved(removed).setLookedAt(lookedAt));
+                ExpiryRemoval.run(keys, operation.getRemoveExpired().getLimit()));
     }
 
-    private static void neverRun(Operation operation, KeySpace keys, Outcome.Builder outcome) {
+    private static void neverRun(Operation operation, WriteView keys, Outcome.Builder outcome) {
         throw new AssertionError("the evaluator handles " + operation.getKindCase());
     }
 }

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Serves reads on any replica. A Redis command runs as on the primary, but over a read-only view. */
+/** Serves reads on any replica. A Redis command runs as on the primary, but over a {@link ReadView}. */
 public final class Queries {
     private static final int BATCH_BYTES = 4 << 20;
 
@@ -51,7 +51,7 @@ public final class Queries {
      * @param stored the key's row, expired or not
      */
     public static GetOutcome serve(GetOperation get, Optional<StoredValue> stored, long nowMillis) {
-        return serve(get, KeySpace.ofValue(get.getKey(), stored, nowMillis), null);
+        return serve(get, new ReadView(get.getKey(), stored, nowMillis, seedOf(get)), null);
     }
 
     /**
@@ -74,8 +74,13 @@ public final class Queries {
             var packer = get.hasRedis() && get.getMaxReplyBytes() > 0
                     ? new ReplyPacker(get.getMaxReplyBytes(), claim)
                     : null;
-            return serve(get, KeySpace.readOnly(rows, slots, revision, nowMillis, timeLimit, claim), packer);
+            var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
+            return serve(get, new ReadView(metered, revision, nowMillis, seedOf(get)), packer);
         }
+    }
+
+    private static long seedOf(GetOperation get) {
+        return get.getRedis().getSeed();
     }
 
     private static GetOutcome serve(GetOperation get, KeySpace keys, @Nullable ReplyPacker packer) {
@@ -100,7 +105,6 @@ public final class Queries {
         if (!DataCommands.isComplete(request)) {
             return Replies.error(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
         }
-        keys.seed(request.getSeed());
         try {
             return DataCommands.run(request, keys, packer);
         } catch (Rejected rejected) {

@@ -13,6 +13,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -104,12 +105,9 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
     private void write(Operation operation, RowReader rows) throws Rejected {
         boolean hasScript = operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript);
         var limit = new TimeLimit(hasScript ? SCRIPT_NANOS : COMMAND_NANOS, nanos);
-        var slots = SlotRanges.of(applied);
-        var metered = new MeteredRows(rows, slots, limit, NO_MEMORY.claim());
-        var keys = new KeySpace(metered, slots, nowMillis, applied.getRevision(), applied.getMayHoldCollections());
-        keys.onPrimary(new LogClock(nowMillis), new RemovalHistory(0).begin(0));
-        keys.markAsTrial();
-        keys.announceExpired(announcesExpired);
+        var metered =
+                MeteredRows.ofEntry(rows, SlotRanges.of(applied), limit, NO_MEMORY.claim(), false, Optional.empty());
+        var keys = WriteView.ofTrial(metered, applied, nowMillis, announcesExpired);
         keys.begin(Operations.maxBytes(operation));
         OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
     }
@@ -119,7 +117,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
             attempt.run();
         } catch (Rejected | RuntimeException ended) {
             // Invented rows can cause any failure. A real failure will happen again when the request itself runs, and
-            // is reported then.
+            // is reported then. That includes a broken invariant, because a trial's state is its own and is dropped.
         }
     }
 

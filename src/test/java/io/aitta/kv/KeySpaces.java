@@ -4,6 +4,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.Effects;
 import java.util.List;
+import java.util.Optional;
 
 /** Opens a {@link KeySpace} without an {@link Evaluator}, for the tests that call the data types directly. */
 public final class KeySpaces {
@@ -11,24 +12,26 @@ public final class KeySpaces {
 
     /** Begins an operation as a primary does. */
     public static KeySpace begin(MemoryState state, TimeLimit limit) {
-        var rows = new MeteredRows(state, SlotRange.ALL, limit, new WorkMemory(0).claim());
-        var keys = new KeySpace(rows, SlotRange.ALL, 1, state.revision, true);
-        keys.onPrimary(new LogClock(1), new RemovalHistory(0).begin(state.revision));
+        var rows = MeteredRows.ofEntry(state, SlotRange.ALL, limit, new WorkMemory(0).claim(), false, Optional.empty());
+        var before = new LogTail(SlotRange.ALL, 0, state.revision, true, Optional.empty());
+        var history = new RemovalHistory(0).begin(state.revision);
+        var keys = WriteView.ofEntry(rows, before, new LogClock(1), history, false, message -> 0);
         keys.begin(SizeLimits.DEFAULT_REQUEST);
         return keys;
     }
 
     /** Ends the operation, and applies its changes as a replica does. */
-    public static void commit(KeySpace keys, MemoryState state) {
+    public static void commit(KeySpace begun, MemoryState state) {
+        var keys = (WriteView) begun;
         keys.commit();
         state.changes = List.of();
         state.write(Effects.newBuilder()
-                .addAllChanges(keys.changes())
+                .addAllChanges(keys.writes().changes())
                 .setRevision(keys.revision())
                 .build());
     }
 
     public static KeySpace readOnly(MemoryState state, TimeLimit limit) {
-        return KeySpace.readOnly(state, SlotRange.ALL, state.revision, 1, limit, new WorkMemory(0).claim());
+        return new ReadView(MeteredRows.ofRead(state, SlotRange.ALL, limit, new WorkMemory(0).claim()), state.revision, 1, 0);
     }
 }

@@ -1,0 +1,85 @@
+package io.aitta.kv;
+
+import io.aitta.kv.rows.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.Expiry;
+import io.aitta.kv.types.HashValue;
+import io.aitta.proto.record.v1.RemoveExpiredOutcome;
+import java.util.List;
+
+/**
+ * The operation that removes expired keys, and expired fields of hashes, in the order of the expiry index. They read as
+ * missing already, so the work is optional: the operation stops early when its budget is used up or a row is not in
+ * memory, and keeps what it has done until then.
+ */
+final class ExpiryRemoval {
+    private ExpiryRemoval() {}
+
+    /**
+     * Removes nothing while the partition imports from a Redis server: see {@link LiveImportState}.
+     *
+     * @param limit how many entries of the expiry index to look at, where each removed field counts as one entry
+     * @throws RowReader.NotCached only if nothing has been removed
+     */
+    static RemoveExpiredOutcome run(WriteView keys, int limit) {
+        int lookedAt = 0;
+        int removed = 0;
+        for (var entry : dueEntries(keys, limit)) {
+            try {
+                int fields = removeFields(keys, entry, limit - lookedAt);
+                removed += fields == 0 && removeKey(keys, entry) ? 1 : 0;
+                lookedAt += Math.max(1, fields);
+            } catch (RowReader.NotCached cold) {
+                if (lookedAt == 0) {
+                    throw cold;
+                }
+                // Stop here, but keep the earlier removals. This key is untouched, because a removal reads all rows of
+                // a key before it writes any.
+                keys.yieldNow();
+            }
+            if (lookedAt == limit || keys.shouldYield()) {
+                break;
+            }
+        }
+        return RemoveExpiredOutcome.newBuilder()
+                .setRemoved(removed)
+                .setLookedAt(lookedAt)
+                .build();
+    }
+
+    private static List<ExpiryEntry> dueEntries(WriteView keys, int limit) {
+        return keys.following().isPresent()
+                ? List.of()
+                : new DueEntries(keys.rows(), keys.slots(), keys.clockMillis()).take(limit);
+    }
+
+    /**
+     * Removes the expired fields of a hash, if a due entry belongs to a hash that has not expired as a whole. The entry
+     * then moves to the next expiry time of the key or of a remaining field.
+     *
+     * @return the number of removed fields, at most {@code limit}
+     */
+    private static int removeFields(WriteView keys, ExpiryEntry entry, int limit) {
+        var key = entry.key();
+        return keys.rowOf(entry)
+                .filter(header -> !Expiry.isExpired(header, keys.nowMillis()))
+                .map(header -> new HashValue(Elements.of(keys, key, header)).removeExpired(limit, key.size()))
+                .orElse(0);
+    }
+
+    /**
+     * Deletes a due entry, and also the entry's key, unless the entry is stale.
+     *
+     * @return whether the key was deleted
+     */
+    private static boolean removeKey(WriteView keys, ExpiryEntry entry) {
+        var expired = keys.rowOf(entry).filter(row -> Expiry.isExpired(row, keys.nowMillis()));
+        if (expired.isPresent()) {
+            keys.deleteExpired(entry.key(), expired.get());
+        } else {
+            keys.deleteStale(entry);
+        }
+        return expired.isPresent();
+    }
+}

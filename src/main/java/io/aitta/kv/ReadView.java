@@ -1,0 +1,129 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Following;
+import io.aitta.proto.record.v1.Publication;
+import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.record.v1.WatchedKey;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys as a read sees them, on any replica: at one time, and from rows that do not change. A command that tries to
+ * write has a bug. It fails with an {@link IllegalStateException}, which affects no other request.
+ */
+final class ReadView extends KeySpace {
+    private final long revision;
+    private final long nowMillis;
+
+    /**
+     * @param revision the rows include all writes up to this revision, and perhaps later ones
+     * @param seed makes the random numbers differ from those of other reads
+     */
+    ReadView(MeteredRows rows, long revision, long nowMillis, long seed) {
+        super(rows, seed);
+        this.revision = revision;
+        this.nowMillis = nowMillis;
+    }
+
+    /** A view of one key whose row has been read already. Reading anything else is a bug. */
+    ReadView(ByteString key, Optional<StoredValue> row, long nowMillis, long seed) {
+        super(key, row, seed);
+        this.revision = 0;
+        this.nowMillis = nowMillis;
+    }
+
+    @Override
+    public long revision() {
+        return revision;
+    }
+
+    @Override
+    public long clockMillis() {
+        return nowMillis;
+    }
+
+    @Override
+    public boolean isReplaying() {
+        return false;
+    }
+
+    @Override
+    public boolean isTrial() {
+        return false;
+    }
+
+    // ---- only on the primary -----------------------------------------------------------------------------------
+
+    @Override
+    public boolean mayHaveChanged(WatchedKey watched) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void tick() {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public long readTime() {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void putCollection(Change.Builder change) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void deleteCollection(Change.Builder change, @Nullable List<ByteString> names) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public boolean expire(ByteString key, long expiresAtMillis, boolean writesSameTime) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void delete(ByteString key, KeyspaceEvent event) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void deleteRange(KeySpan span) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public int publish(Publication message) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public Optional<Following> following() {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void setFollowing(Following next) {
+        throw onlyOnPrimary();
+    }
+
+    @Override
+    public void ignoringExpiry(Runnable writes) {
+        throw onlyOnPrimary();
+    }
+
+    private static IllegalStateException onlyOnPrimary() {
+        return new IllegalStateException("a read has tried to write, or to use the state of the primary");
+    }
+}

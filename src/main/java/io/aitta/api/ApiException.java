@@ -8,7 +8,7 @@ import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import com.google.rpc.Status;
 import io.aitta.common.Exceptions;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CallError;

@@ -2,7 +2,7 @@ package io.aitta.inspect;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.BinlogEvent;

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static io.aitta.kv.SessionTable.MAX_AHEAD_MILLIS;
 import static io.aitta.kv.SessionTable.MAX_CLIENT_ID_BYTES;
 
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.SessionStamp;

@@ -3,6 +3,8 @@ package io.aitta.kv;
 import com.google.protobuf.Parser;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;

@@ -7,6 +7,8 @@ import io.aitta.common.Invariant;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;

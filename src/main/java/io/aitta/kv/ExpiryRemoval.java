@@ -1,9 +1,10 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.Expiry;
+import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.types.Elements;
-import io.aitta.kv.types.Expiry;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import java.util.List;

@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.HashValue;
 import io.aitta.kv.types.Strings;
 import io.aitta.kv.types.Value;

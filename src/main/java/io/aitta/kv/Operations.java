@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;

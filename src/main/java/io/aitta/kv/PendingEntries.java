@@ -5,6 +5,7 @@ import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.SessionUpdate;
 import java.util.ArrayDeque;
 import java.util.List;

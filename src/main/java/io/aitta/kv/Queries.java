@@ -1,11 +1,16 @@
 package io.aitta.kv;
 
 import io.aitta.common.SlotRange;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ReplyPacker;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.types.Chunks;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;

@@ -5,6 +5,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredValue;

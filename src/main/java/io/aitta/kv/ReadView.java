@@ -2,6 +2,9 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Publication;

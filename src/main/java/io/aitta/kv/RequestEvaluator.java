@@ -5,6 +5,8 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.BatchOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;

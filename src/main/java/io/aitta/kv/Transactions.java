@@ -4,6 +4,8 @@ import com.google.common.base.Ascii;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;

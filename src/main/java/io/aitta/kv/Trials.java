@@ -2,10 +2,13 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.DataCommand;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;

@@ -5,6 +5,7 @@ import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Wait;

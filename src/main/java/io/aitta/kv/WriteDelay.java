@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import org.jspecify.annotations.Nullable;

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.kv.RemovalHistory.Removal;
+import io.aitta.kv.rows.LiveImportState;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Publication;

@@ -3,13 +3,16 @@
  * produces log entries. Each operation is a function over a {@code KeySpace}. {@link io.aitta.kv.rows.RowLayout} turns an
  * entry into the rows that every replica writes, and {@code Deduplicator} recognizes retries.
  *
- * <p>This package evaluates operations. The subpackages are:
+ * <p>This package evaluates operations: a write over a {@code WriteView}, and a read over a {@code ReadView}. It uses the
+ * subpackages, and each of those uses only the ones before it:
  *
  * <ul>
  *   <li>{@code rows}: the layout of a partition in sorted rows.
+ *   <li>{@code space}: {@code KeySpace}, and the limits of an operation.
  *   <li>{@code types} and {@code stream}: the data types.
- *   <li>{@code redis}: the Redis commands on keys.
  *   <li>{@code rdb}: Redis's serialization format.
+ *   <li>{@code codec}: values and changes of any type, for watches, export and import.
+ *   <li>{@code redis}: the Redis commands on keys, which {@code DataCommands} collects.
  * </ul>
  *
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
@@ -47,6 +50,8 @@
  *   <li>Why a write waits or is sent again, and what resumes it: {@code WriteDelay}.
  *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are loaded for it, {@code Trials}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
+ *   <li>What a write logs: {@code WriteView}; what a rollback undoes, {@code WriteSet}.
+ *   <li>Which expired keys and fields one operation removes: {@code ExpiryRemoval}.
  *   <li>The time of an operation: {@code LogClock}.
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.
  *   <li>Which blocked client gets an element: {@code Waiters}; when it is served and told, {@code WaiterService}.

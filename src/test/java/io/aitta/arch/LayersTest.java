@@ -426,6 +426,14 @@ class LayersTest {
     }
 
     @Test
+    void thePackagesOfKvFormNoCycle() {
+        slices().matching("io.aitta.(**)")
+                .should()
+                .beFreeOfCycles()
+                .check(aitta.that(resideInAPackage("io.aitta.kv..")));
+    }
+
+    @Test
     void theTopLevelPackagesFormNoCycle() {
         slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(aitta);
     }

@@ -2,6 +2,8 @@ package io.aitta.kv;
 
 import io.aitta.common.HeapBudget;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Publication;
 import java.util.function.BooleanSupplier;

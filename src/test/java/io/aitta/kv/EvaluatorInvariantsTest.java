@@ -9,7 +9,7 @@ import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;

@@ -2,6 +2,10 @@ package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Effects;
 import java.util.List;
 import java.util.Optional;

@@ -3,7 +3,8 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.types.RedisEdits;
+import io.aitta.kv.codec.RedisEdits;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.SessionStamp;
 import java.util.Arrays;
 import java.util.List;

@@ -6,7 +6,6 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.RedisReply;
 import java.nio.charset.StandardCharsets;

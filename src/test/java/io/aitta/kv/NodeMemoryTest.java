@@ -8,6 +8,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;

@@ -7,7 +7,7 @@ import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.types.Chunks;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.RankTreeTest;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Waiting;
 import io.aitta.proto.v1.ErrorReason;

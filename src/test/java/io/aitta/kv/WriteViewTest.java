@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Publication;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;

@@ -7,7 +7,7 @@ import io.aitta.api.redis.Command.Right;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.metrics.RequestMetrics;

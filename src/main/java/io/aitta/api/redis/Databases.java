@@ -4,7 +4,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.NumberedDatabases;
-import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.CreateTableRequest;

@@ -1,8 +1,8 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.LogClock;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.RedisRequest;

@@ -6,7 +6,7 @@ import io.aitta.api.SlotRule;
 import io.aitta.api.redis.Client.Watched;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;

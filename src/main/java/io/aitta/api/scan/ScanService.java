@@ -10,7 +10,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.config.LimitSettings;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
@@ -139,7 +139,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                                             row.value().bytes()))
                     .setType(row.value().type())
                     .setVersion(row.value().version())
-                    .setFields(ValueTypes.length(row.value()));
+                    .setFields(ElementCodec.length(row.value()));
             expiryClock.remainingMillis(row.value().expiresAtMillis()).ifPresent(entry::setRemainingMillis);
             return entry.build();
         }

@@ -1,8 +1,8 @@
 package io.aitta.api.watch;
 
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.types.Chunks;
-import io.aitta.kv.types.ElementCodec;
+import io.aitta.kv.codec.ElementCodec;
+import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;

@@ -1,7 +1,7 @@
 package io.aitta.backup.restore;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.types.ElementCodec;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.proto.v1.Event;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;

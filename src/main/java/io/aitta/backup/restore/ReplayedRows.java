@@ -2,9 +2,9 @@ package io.aitta.backup.restore;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.types.Chunks;
-import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;
@@ -177,7 +177,7 @@ final class ReplayedRows implements AutoCloseable {
     }
 
     private static byte[] row(long id, ByteString name) {
-        return Elements.bigEndian(id, Long.BYTES).concat(name).toByteArray();
+        return BigEndian.encode(id, Long.BYTES).concat(name).toByteArray();
     }
 
     @Override

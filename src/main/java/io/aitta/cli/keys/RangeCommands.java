@@ -17,7 +17,7 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.v1.ValueType;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

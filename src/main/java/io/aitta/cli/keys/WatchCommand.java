@@ -14,7 +14,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.Change;
 import io.aitta.client.ChangeFeed;
 import io.aitta.client.WatchTarget;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;

@@ -3,7 +3,7 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.types.Elements;
+import io.aitta.kv.rows.BigEndian;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
@@ -77,7 +77,7 @@ final class RdbInput {
 
     /** Reads an unsigned big-endian number of {@code size} bytes. */
     long bigEndian(int size) {
-        return Elements.numberAt(take(size), 0, size);
+        return BigEndian.decode(take(size), 0, size);
     }
 
     /** Reads a signed little-endian number of {@code size} bytes. */

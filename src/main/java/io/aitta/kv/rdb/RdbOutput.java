@@ -1,7 +1,7 @@
 package io.aitta.kv.rdb;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.types.Elements;
+import io.aitta.kv.rows.BigEndian;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.function.Consumer;
@@ -25,14 +25,14 @@ final class RdbOutput {
     }
 
     RdbOutput littleEndian(long number, int size) {
-        return raw(Elements.bigEndian(Long.reverseBytes(number), Long.BYTES).substring(0, size));
+        return raw(BigEndian.encode(Long.reverseBytes(number), Long.BYTES).substring(0, size));
     }
 
     RdbOutput length(long length) {
         if (length >>> 14 != 0) {
-            return oneByte(0x81).raw(Elements.bigEndian(length, Long.BYTES));
+            return oneByte(0x81).raw(BigEndian.encode(length, Long.BYTES));
         }
-        return length < 0x40 ? oneByte((int) length) : raw(Elements.bigEndian(0x4000 | length, Short.BYTES));
+        return length < 0x40 ? oneByte((int) length) : raw(BigEndian.encode(0x4000 | length, Short.BYTES));
     }
 
     RdbOutput string(ByteString bytes) {

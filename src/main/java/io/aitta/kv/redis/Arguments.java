@@ -48,6 +48,19 @@ public class Arguments {
                 .orElseThrow(() -> new RedisException("ERR value is not an integer or out of range"));
     }
 
+    /** Like {@link #integer(int)}, with another message after {@code ERR}. */
+    public long integer(int position, String message) {
+        return Numbers.read(bytes(position)).orElseThrow(() -> new RedisException("ERR " + message));
+    }
+
+    /**
+     * Returns an option that needs a value, in upper case. Returns an empty string if the option is the last argument,
+     * so that it matches no name.
+     */
+    public String option(int position) {
+        return hasAfter(position) ? word(position) : "";
+    }
+
     /**
      * Reads an integer with a lower bound.
      *

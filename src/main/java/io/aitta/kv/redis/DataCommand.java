@@ -1,11 +1,13 @@
 package io.aitta.kv.redis;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
@@ -14,7 +16,7 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Redis data command: its implementation, and the metadata needed to route it. {@link DataCommands} lists them all.
+ * A Redis data command: its implementation, and the metadata needed to route it. {@code DataCommands} lists them all.
  */
 public final class DataCommand {
     /** What a command does to its keys. */
@@ -138,6 +140,11 @@ public final class DataCommand {
         return keys.positions(new Arguments(name, command.getArgumentsList()));
     }
 
+    /** The keys among the arguments of a call. */
+    public List<ByteString> keysOf(RedisCommand command) {
+        return Lists.transform(keyPositions(command), command::getArguments);
+    }
+
     /** Builds an invocation of this command. The arguments exclude the command name. */
     public RedisCommand with(List<ByteString> arguments) {
         return RedisCommand.newBuilder()
@@ -160,7 +167,41 @@ public final class DataCommand {
         prepare(command, table, nowMillis, false, null, bytes -> {});
     }
 
-    Action prepare(
+    /**
+     * Runs a call that is a request of its own. The reply may be an error.
+     *
+     * @param packer receives the first elements of a large reply; null to keep all elements in the reply
+     * @throws RedisException only for a {@linkplain RedisException#limit limit}, which must abort the whole operation
+     */
+    public RedisReply run(RedisCommand command, TableSettings table, KeySpace keys, @Nullable ReplyPacker packer) {
+        return run(command, table, keys, false, packer);
+    }
+
+    /** Like {@link #run}, for a call that is part of a larger operation, such as a transaction or script. */
+    public RedisReply runNested(RedisCommand command, TableSettings table, KeySpace keys) {
+        keys.checkTime();
+        return run(command, table, keys, true, null);
+    }
+
+    private RedisReply run(
+            RedisCommand command, TableSettings table, KeySpace keys, boolean isNested, @Nullable ReplyPacker packer) {
+        keys.lookups().setCounting(isRead());
+        try {
+            return prepare(command, table, keys.clockMillis(), isNested, packer, keys::hold)
+                    .run(keys);
+        } catch (RedisException error) {
+            return Replies.errorUnlessLimit(error);
+        } catch (Rejected rejected) {
+            if (rejected.reason() == ErrorReason.VALUE_TOO_LARGE) {
+                throw RedisException.limit("string exceeds maximum allowed size (" + rejected.getMessage() + ")");
+            }
+            return Replies.error(rejected.reason(), rejected.getMessage());
+        } finally {
+            keys.lookups().setCounting(false);
+        }
+    }
+
+    private Action prepare(
             RedisCommand command,
             TableSettings table,
             long nowMillis,

@@ -8,16 +8,16 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Element;
-import io.aitta.kv.types.ElementCodec;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.Strings;
-import io.aitta.kv.types.ValueTypes;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
@@ -39,7 +39,7 @@ public final class DumpCommands {
 
     private DumpCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("dump", 2, READ, Keys.ONE, call -> keys -> dump(keys, call.bytes(1), call.maxBytes()));
         registry.add("dumppart", -4, READ, Keys.ONE, DumpCommands::dumpPart);
         registry.add("restore", -4, GROW, Keys.ONE, DumpCommands::restore);

@@ -1,9 +1,9 @@
 package io.aitta.kv.redis;
 
-import io.aitta.kv.LiveImportState;
-import io.aitta.kv.WrongPartition;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
@@ -20,7 +20,7 @@ import java.util.List;
  *
  * Each form may end with {@code KEY key}, which selects the partition of that key. A sharded table requires this.
  */
-final class FollowCommand {
+public final class FollowCommand {
     /**
      * The limit for the name of a run, which identifies an import. It is small because each replica keeps the name in
      * memory.
@@ -29,7 +29,7 @@ final class FollowCommand {
 
     private FollowCommand() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         var keys = Keys.found(call -> hasKey(call) ? List.of(call.size() - 1) : List.of());
         registry.add("follow", -2, DataCommand.Access.ADMIN, keys, FollowCommand::prepare);
     }

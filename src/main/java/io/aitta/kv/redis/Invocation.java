@@ -1,8 +1,8 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;

@@ -5,16 +5,16 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Split;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.types.Chunks;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.Strings;
-import io.aitta.kv.types.ValueTypes;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -29,7 +29,7 @@ public final class KeyCommands {
 
     private KeyCommands() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("copy", -3, GROW, Keys.TWO, KeyCommands::copy);
         registry.add("del", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
         registry.add("exists", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);

@@ -16,7 +16,7 @@ public final class Publications {
 
     private Publications() {}
 
-    static void register(Registry registry) {
+    public static void register(Registry registry) {
         registry.add("publish", 3, DataCommand.Access.SHRINK, Keys.NONE, Publications::publish);
         registry.add("spublish", 3, DataCommand.Access.SHRINK, Keys.NONE, Publications::publish);
     }

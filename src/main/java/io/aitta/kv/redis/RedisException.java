@@ -39,6 +39,13 @@ public final class RedisException extends RuntimeException {
         return new RedisException("ERR wrong number of arguments for '" + name + "' command");
     }
 
+    /** Throws the error {@code ERR message} unless the condition holds. */
+    public static void require(boolean condition, String message) {
+        if (!condition) {
+            throw new RedisException("ERR " + message);
+        }
+    }
+
     /** @param word the command or option that needs the feature */
     public static void requireEnabled(Feature feature, int clusterVersion, String word) {
         if (!feature.isEnabledAt(clusterVersion)) {

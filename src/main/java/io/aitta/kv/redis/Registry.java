@@ -5,9 +5,11 @@ import io.aitta.common.Feature;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.redis.DataCommand.Definition;
 import io.aitta.kv.redis.DataCommand.Split;
+import io.aitta.proto.record.v1.RedisCommand;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Collects the commands of each data type. {@link DataCommand} explains the parameters. */
 public record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
@@ -17,6 +19,14 @@ public record Registry(Map<ByteString, DataCommand> commands, Feature feature) {
      */
     public Registry since(Feature newer) {
         return new Registry(commands, newer);
+    }
+
+    /**
+     * Looks up a command by the first argument, which must be in lower case; null if there is no such command. Commands
+     * that run other commands, such as scripts, find those here.
+     */
+    public @Nullable DataCommand find(RedisCommand command) {
+        return command.getArgumentsCount() == 0 ? null : commands.get(command.getArguments(0));
     }
 
     public void add(String name, int arity, Access access, Keys keys, Definition definition) {

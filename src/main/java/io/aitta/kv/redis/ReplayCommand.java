@@ -3,9 +3,9 @@ package io.aitta.kv.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.LiveImportState;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.rows.LiveImportState;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
@@ -45,18 +45,22 @@ public final class ReplayCommand {
      */
     private record Change(long position, List<ByteString> arguments) {}
 
-    private ReplayCommand() {}
+    private final Registry commands;
 
-    static void register(Registry registry) {
+    private ReplayCommand(Registry commands) {
+        this.commands = commands;
+    }
+
+    public static void register(Registry registry) {
         var keys = Keys.found(call -> hasSource(call) ? List.of(KEY) : List.of());
-        registry.add("replay", -5, DataCommand.Access.GROW, keys, ReplayCommand::prepare);
+        registry.add("replay", -5, DataCommand.Access.GROW, keys, new ReplayCommand(registry)::prepare);
     }
 
     private static boolean hasSource(Arguments call) {
         return call.size() > KEY && call.word(2).equals("FROM");
     }
 
-    private static Action prepare(Invocation call) {
+    private Action prepare(Invocation call) {
         boolean hasSource = hasSource(call);
         FollowCommand.requireAlone(call, hasSource);
         int afterAt = hasSource ? KEY + 3 : 2;
@@ -107,8 +111,7 @@ public final class ReplayCommand {
         return changes;
     }
 
-    private static void replay(
-            Following stored, int source, List<Change> changes, TableSettings table, KeySpace keys) {
+    private void replay(Following stored, int source, List<Change> changes, TableSettings table, KeySpace keys) {
         long reached = LiveImportState.positionOf(stored, source);
         long last = changes.get(changes.size() - 1).position;
         if (last <= reached) {
@@ -125,19 +128,20 @@ public final class ReplayCommand {
      * data or behavior differs from Redis's. The error is thrown as a {@linkplain RedisException#limit limit}, which
      * undoes the whole operation.
      */
-    private static void run(List<ByteString> arguments, TableSettings table, KeySpace keys) {
+    private void run(List<ByteString> arguments, TableSettings table, KeySpace keys) {
         String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
         var command = RedisCommand.newBuilder()
                 .addAllArguments(arguments)
                 .setArguments(0, ByteString.copyFromUtf8(name))
                 .build();
-        if (DataCommands.find(command) == null) {
+        var definition = commands.find(command);
+        if (definition == null) {
             throw RedisException.limit("the command is not supported");
         }
-        if (!keys.slots().equals(SlotRange.ALL) && !ownsAll(keys.slots(), DataCommands.keysOf(command))) {
+        if (!keys.slots().equals(SlotRange.ALL) && !ownsAll(keys.slots(), definition.keysOf(command))) {
             throw RedisException.limit("the keys of the command are in several partitions");
         }
-        var reply = DataCommands.runNested(command, table, keys);
+        var reply = definition.runNested(command, table, keys);
         if (reply.getKind() == RedisReply.Kind.ERROR) {
             throw RedisException.limit(reply.getText().toStringUtf8());
         }

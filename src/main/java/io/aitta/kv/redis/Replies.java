@@ -25,7 +25,7 @@ public final class Replies {
      * The approximate heap size of a decoded reply, in bytes. For small elements it is twenty times the serialized
      * size.
      */
-    static long heapBytes(RedisReply reply) {
+    public static long heapBytes(RedisReply reply) {
         return reply.getSerializedSize() + elementBytes(reply);
     }
 
@@ -55,6 +55,17 @@ public final class Replies {
                 .setReason(error.reason().name())
                 .setText(ByteString.copyFromUtf8(error.getMessage()))
                 .build();
+    }
+
+    /**
+     * Converts an error into a reply. A {@linkplain RedisException#limit limit} is thrown again instead, so that
+     * neither EXEC nor a script's pcall can continue after it.
+     */
+    public static RedisReply errorUnlessLimit(RedisException error) {
+        if (error.isLimit()) {
+            throw error;
+        }
+        return error(error);
     }
 
     /** The reply for an Aitta error. See {@link RedisException#text}. */

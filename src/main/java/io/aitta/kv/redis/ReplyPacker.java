@@ -1,6 +1,6 @@
 package io.aitta.kv.redis;
 
-import io.aitta.kv.WorkMemory;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.PackedElements;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;

@@ -2,7 +2,6 @@ package io.aitta.kv.rows;
 
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.LiveImportState;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Change;

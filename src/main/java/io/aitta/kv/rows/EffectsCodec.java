@@ -4,7 +4,6 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
-import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Published;
@@ -19,7 +18,7 @@ public final class EffectsCodec {
 
     public static final int RECORD_VERSION = 7;
 
-    /** The version of an entry that writes or unpacks {@link PackedRows}. */
+    /** The version of an entry that writes or unpacks {@code PackedRows}. */
     public static final int PACKED_RECORD_VERSION = 8;
 
     private EffectsCodec() {}

@@ -4,9 +4,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.types.Chunks;
-import io.aitta.kv.types.Expiry;
-import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -31,7 +28,7 @@ import java.util.function.BiConsumer;
  * if there is an OrderedIndex
  * </pre>
  *
- * A small collection has no rows of type 2, because its header holds them: see {@link PackedRows}.
+ * A small collection has no rows of type 2, because its header holds them: see {@code PackedRows}.
  *
  * <p>The {@code slot} numbers the rows of one session, and is not a hash slot. It has four bytes. The {@code time}, in
  * Unix milliseconds, has eight. Both are big-endian.

@@ -1,6 +1,7 @@
 package io.aitta.kv.stream;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamConsumer;
 import io.aitta.proto.record.v1.StreamDelivery;
@@ -45,7 +46,7 @@ public final class ConsumerGroup {
      */
     private ByteString prefix(String kind) {
         return ByteString.copyFromUtf8("s")
-                .concat(Elements.bigEndian(state.getNumber(), Long.BYTES))
+                .concat(BigEndian.encode(state.getNumber(), Long.BYTES))
                 .concat(ByteString.copyFromUtf8(kind));
     }
 
@@ -227,7 +228,7 @@ public final class ConsumerGroup {
             storedRow = row;
             record = StreamValue.parse(StreamConsumer.parser(), row).toBuilder();
             owned = new IdIndex(
-                    rows, prefix("o").concat(Elements.bigEndian(record.getNumber(), Long.BYTES)), record.getPending());
+                    rows, prefix("o").concat(BigEndian.encode(record.getNumber(), Long.BYTES)), record.getPending());
         }
 
         private void flush() {

@@ -3,6 +3,7 @@ package io.aitta.kv.stream;
 import static io.aitta.kv.stream.StreamValue.parse;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamIdempotency;
 import io.aitta.proto.record.v1.StreamIdempotentId;
@@ -175,11 +176,11 @@ public final class IdempotentIds {
         Producer(ByteString name, StreamProducer record) {
             row = PRODUCERS.concat(name);
             number = record.getNumber();
-            entries = new IdIndex(rows, BY_PRODUCER.concat(Elements.bigEndian(number, Long.BYTES)), record.getIds());
+            entries = new IdIndex(rows, BY_PRODUCER.concat(BigEndian.encode(number, Long.BYTES)), record.getIds());
         }
 
         ByteString nameRow(ByteString name) {
-            return BY_NAME.concat(Elements.bigEndian(number, Long.BYTES)).concat(name);
+            return BY_NAME.concat(BigEndian.encode(number, Long.BYTES)).concat(name);
         }
 
         Optional<StreamId> find(ByteString name) {

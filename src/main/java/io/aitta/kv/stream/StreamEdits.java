@@ -3,9 +3,8 @@ package io.aitta.kv.stream;
 import static io.aitta.kv.stream.StreamValue.parse;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.types.Element;
-import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamDelivery;
 import io.aitta.proto.record.v1.StreamGroup;
 import io.aitta.proto.record.v1.StreamHeader;
@@ -13,14 +12,13 @@ import io.aitta.proto.record.v1.StreamIdempotency;
 import io.aitta.proto.record.v1.StreamIdempotentId;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
-import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
 /**
- * The part of {@link io.aitta.kv.types.RedisEdits} for streams: translates the changed rows of a stream, which
+ * The part of {@code RedisEdits} for streams: translates the changed rows of a stream, which
  * {@link StreamValue} lists, into Redis commands.
  *
  * <p>The caller must expect two unusual replies. XCLAIM and XNACK cannot make an entry pending that has been deleted,
@@ -52,7 +50,7 @@ public final class StreamEdits {
 
     /**
      * Returns the commands that copy one part of a stream to Redis. The first part must consist of the element that
-     * {@link #withoutEntries} returns. The following parts have the entries, and the last part ends with the "state"
+     * {@code RedisEdits.streamWithoutEntries} returns. The following parts have the entries, and the last part ends with the "state"
      * element.
      */
     public static List<Element> load(ByteString key, List<Element> elements) {
@@ -64,19 +62,6 @@ public final class StreamEdits {
                         ? Element.of("XADD", key).and(element.from(1))
                         : setState(key, element))
                 .toList();
-    }
-
-    /**
-     * Returns the first element for {@link #load}, which creates the stream with its groups but without its entries.
-     * The element becomes a RESTORE command, because no other command can create a pending entry for a stream entry
-     * that was deleted.
-     *
-     * @param others all elements of the stream except its entries and its "state" element
-     */
-    public static Element withoutEntries(List<Element> others, Element state) {
-        var elements = new ArrayList<>(others);
-        elements.add(Element.of("state", StreamId.ZERO, state.get(2), StreamId.ZERO));
-        return Element.of("payload", new Rdb(ValueType.VALUE_TYPE_STREAM, elements).encode());
     }
 
     private static Element setState(ByteString key, Element state) {
@@ -146,7 +131,7 @@ public final class StreamEdits {
      */
     private boolean changeWithinGroup(HashField row) {
         var name = row.getName();
-        var group = groupNames.get(Elements.numberAt(name, 1, Long.BYTES));
+        var group = groupNames.get(BigEndian.decode(name, 1, Long.BYTES));
         byte kind = name.byteAt(StreamElements.KIND);
         if (group == null) {
             // The change does not write the group's row. Either the group was destroyed, or only the times of a

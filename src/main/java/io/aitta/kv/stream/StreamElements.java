@@ -5,6 +5,7 @@ import static io.aitta.kv.stream.StreamValue.parse;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamConsumer;
@@ -92,7 +93,7 @@ public final class StreamElements {
 
     /** The name of the group that a row belongs to. The group's own row sorts earlier, so it has been decoded. */
     private ByteString groupOf(ByteString rowName) {
-        return requireNonNull(groupNames.get(Elements.numberAt(rowName, 1, Long.BYTES)), "the row has no group");
+        return requireNonNull(groupNames.get(BigEndian.decode(rowName, 1, Long.BYTES)), "the row has no group");
     }
 
     private static Optional<Element> idempotency(ByteString name, ByteString row) {

@@ -1,7 +1,7 @@
 package io.aitta.kv.stream;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.types.Elements;
+import io.aitta.kv.rows.BigEndian;
 
 /** The id of a stream entry: two unsigned numbers. */
 public record StreamId(long millis, long sequence) implements Comparable<StreamId> {
@@ -18,8 +18,8 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
         return bytes.isEmpty()
                 ? ZERO
                 : new StreamId(
-                        Elements.numberAt(bytes, at, Long.BYTES),
-                        Elements.numberAt(bytes, at + Long.BYTES, Long.BYTES));
+                        BigEndian.decode(bytes, at, Long.BYTES),
+                        BigEndian.decode(bytes, at + Long.BYTES, Long.BYTES));
     }
 
     /** The inverse of {@link #toString}. Throws {@link IllegalArgumentException}. */
@@ -31,7 +31,7 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
 
     /** Encodes the id in {@value #BYTES} bytes, whose unsigned order is the order of the ids. */
     public ByteString encode() {
-        return Elements.bigEndian(millis, Long.BYTES).concat(Elements.bigEndian(sequence, Long.BYTES));
+        return BigEndian.encode(millis, Long.BYTES).concat(BigEndian.encode(sequence, Long.BYTES));
     }
 
     /** The next higher id. Wraps around from {@link #MAX} to {@link #ZERO}. */

@@ -3,7 +3,7 @@ package io.aitta.kv.stream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
-import io.aitta.kv.KeyspaceEvent;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.types.Elements;
 import io.aitta.proto.record.v1.StreamEntry;
 import io.aitta.proto.record.v1.StreamGroup;

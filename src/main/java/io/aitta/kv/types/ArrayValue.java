@@ -3,7 +3,8 @@ package io.aitta.kv.types;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeyspaceEvent;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.space.KeyspaceEvent;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
@@ -116,17 +117,17 @@ public final class ArrayValue {
         return index == 0 ? Optional.empty() : Optional.of(Element.of(NEXT, Long.toUnsignedString(index)));
     }
 
-    static Optional<Element> decodeMetadata(ByteString metadata) {
+    public static Optional<Element> decodeMetadata(ByteString metadata) {
         return nextElement(metadata.isEmpty() ? 0 : index(metadata));
     }
 
     /** The index of a row, as text. */
-    static ByteString indexText(ByteString name) {
+    public static ByteString indexText(ByteString name) {
         return ByteString.copyFromUtf8(Long.toUnsignedString(index(name)));
     }
 
     /** @throws IllegalArgumentException if the element is malformed */
-    void load(Element element) {
+    public void load(Element element) {
         if (isValue(element)) {
             long index = Long.parseUnsignedLong(element.text(0));
             checkArgument(index != MAX_INDEX + 1, "an index is too high");
@@ -138,10 +139,10 @@ public final class ArrayValue {
     }
 
     private static ByteString name(long index) {
-        return Elements.bigEndian(index, Long.BYTES);
+        return BigEndian.encode(index, Long.BYTES);
     }
 
     private static long index(ByteString name) {
-        return Elements.numberAt(name, 0, Long.BYTES);
+        return BigEndian.decode(name, 0, Long.BYTES);
     }
 }

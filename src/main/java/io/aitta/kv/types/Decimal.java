@@ -1,7 +1,7 @@
 package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.v1.ErrorReason;
 import java.math.BigDecimal;
 import java.math.RoundingMode;

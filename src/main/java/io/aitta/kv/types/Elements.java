@@ -4,20 +4,22 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.MeteredRows;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.FieldRange;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -108,7 +110,7 @@ public final class Elements {
         this.key = key;
         this.type = type;
         int generationBytes = isRaw ? 0 : generationBytes(type);
-        var stored = header != null ? header.getValue() : bigEndian(keys.version(), GENERATION_BYTES);
+        var stored = header != null ? header.getValue() : BigEndian.encode(keys.version(), GENERATION_BYTES);
         generation = stored.substring(0, Math.min(generationBytes, stored.size()));
         prefix = RowLayout.field(key, generation);
         rows = writes.over(keys.rows());
@@ -133,7 +135,7 @@ public final class Elements {
         }
     }
 
-    static int generationBytes(ValueType type) {
+    public static int generationBytes(ValueType type) {
         return type == ValueType.VALUE_TYPE_HASH || type == ValueType.VALUE_TYPE_STRING ? 0 : GENERATION_BYTES;
     }
 
@@ -204,23 +206,6 @@ public final class Elements {
     /** The smallest name that sorts after {@code name}. */
     public static ByteString after(ByteString name) {
         return name.concat(ZERO);
-    }
-
-    /**
-     * Encodes the lowest {@code bytes} bytes of a number, big-endian, so that encodings sort like the unsigned numbers.
-     */
-    public static ByteString bigEndian(long number, int bytes) {
-        return ByteString.copyFrom(
-                ByteBuffer.allocate(Long.BYTES).putLong(number).array(), Long.BYTES - bytes, bytes);
-    }
-
-    /** The inverse of {@link #bigEndian}. */
-    public static long numberAt(ByteString name, int offset, int bytes) {
-        long number = 0;
-        for (int i = offset; i < offset + bytes; i++) {
-            number = number << Byte.SIZE | name.byteAt(i) & 0xff;
-        }
-        return number;
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------

@@ -4,13 +4,15 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.MeteredRows;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.rows.Expiry;
+import io.aitta.kv.rows.HashSummary;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.HashField;
-import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -30,7 +32,7 @@ import java.util.random.RandomGenerator;
  * </pre>
  *
  * An expired field reads as missing until {@link #removeExpired} removes it. The metadata is empty unless a field has
- * an expiry time. Then it begins with a {@link Summary}, so reads need not look up expiry times until the earliest time
+ * an expiry time. Then it begins with a {@link HashSummary}, so reads need not look up expiry times until the earliest time
  * has passed, and {@link Expiry} needs only the header.
  */
 public final class HashValue {
@@ -40,48 +42,20 @@ public final class HashValue {
     private static final ByteString INDEX = ByteString.copyFrom(new byte[] {RESERVED, 2});
     private static final ByteString END = ByteString.copyFrom(new byte[] {RESERVED, 3});
 
-    /**
-     * How many fields have an expiry time, and the earliest and the latest of these times. Times are in Unix
-     * milliseconds. All three are 0 if no field has an expiry time.
-     */
-    record Summary(long expiring, long firstMillis, long lastMillis) {
-        private static final Summary NONE = new Summary(0, 0, 0);
-        private static final int BYTES = 3 * Long.BYTES;
-
-        /**
-         * Decodes the summary from the metadata of a key. Any type is accepted: for a type other than hash, all values
-         * are 0.
-         */
-        static Summary of(ValueType type, ByteString metadata) {
-            return type != VALUE_TYPE_HASH || metadata.isEmpty()
-                    ? NONE
-                    : new Summary(number(metadata, 0), number(metadata, Long.BYTES), number(metadata, 2 * Long.BYTES));
-        }
-
-        ByteString encode() {
-            return bytes(expiring).concat(bytes(firstMillis)).concat(bytes(lastMillis));
-        }
-
-        /** The number of fields, including expired ones, in a hash that has {@code rows} rows. */
-        long fields(long rows) {
-            return rows - 2 * expiring;
-        }
-    }
-
     private final Elements rows;
     private final long nowMillis;
-    private final Summary stored;
+    private final HashSummary stored;
     private final Extents index;
     private long expiring;
 
     public HashValue(Elements rows) {
         this.rows = rows;
         nowMillis = rows.nowMillis();
-        stored = Summary.of(VALUE_TYPE_HASH, rows.metadata());
+        stored = HashSummary.of(VALUE_TYPE_HASH, rows.metadata());
         expiring = stored.expiring();
         index = new Extents(
                 rows,
-                rows.metadata().substring(expiring == 0 ? 0 : Summary.BYTES),
+                rows.metadata().substring(expiring == 0 ? 0 : HashSummary.BYTES),
                 (low, high) -> timeIn(high) - timeIn(low));
     }
 
@@ -208,7 +182,7 @@ public final class HashValue {
 
     /**
      * Writes a field, which keeps its expiry time, and returns whether it is new. The logged change repeats the expiry
-     * time, because HSET clears it in Redis, so {@link RedisEdits} must set it again.
+     * time, because HSET clears it in Redis, so {@code RedisEdits} must set it again.
      */
     public boolean put(ByteString name, ByteString value) {
         long millis = expiresAt(name);
@@ -272,7 +246,7 @@ public final class HashValue {
         var metadata = ByteString.EMPTY;
         if (expiring > 0) {
             var extents = index.shrink();
-            metadata = new Summary(expiring, timeIn(index.lowest()), timeIn(index.highest()))
+            metadata = new HashSummary(expiring, timeIn(index.lowest()), timeIn(index.highest()))
                     .encode()
                     .concat(extents);
         }
@@ -283,7 +257,7 @@ public final class HashValue {
     // ---- stored rows --------------------------------------------------------------------------------------------
 
     /** The name of the field whose value is in a stored row; empty for other rows. */
-    static Optional<ByteString> fieldOf(ByteString row) {
+    public static Optional<ByteString> fieldOf(ByteString row) {
         if (!isReserved(row)) {
             return Optional.of(row);
         }
@@ -301,7 +275,7 @@ public final class HashValue {
     }
 
     /** The name of the field whose expiry time is in a stored row; empty for other rows. */
-    static Optional<ByteString> fieldOfTimeRow(ByteString row) {
+    public static Optional<ByteString> fieldOfTimeRow(ByteString row) {
         return row.startsWith(TIMES) ? Optional.of(row.substring(TIMES.size())) : Optional.empty();
     }
 
@@ -343,10 +317,10 @@ public final class HashValue {
     }
 
     private static ByteString bytes(long number) {
-        return Elements.bigEndian(number, Long.BYTES);
+        return BigEndian.encode(number, Long.BYTES);
     }
 
-    static long number(ByteString bytes, int offset) {
-        return Elements.numberAt(bytes, offset, Long.BYTES);
+    public static long number(ByteString bytes, int offset) {
+        return BigEndian.decode(bytes, offset, Long.BYTES);
     }
 }

@@ -2,8 +2,9 @@ package io.aitta.kv.types;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.MeteredRows;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -214,15 +215,15 @@ public final class ListValue {
     }
 
     private static ByteString name(long position) {
-        return Elements.bigEndian(position, Long.BYTES);
+        return BigEndian.encode(position, Long.BYTES);
     }
 
     /**
      * The integer part of the position in a row name, which is its first eight bytes. Any further bytes are the digits
      * of a fraction, in base 256.
      */
-    static long position(ByteString name) {
-        return Elements.numberAt(name, 0, Long.BYTES);
+    public static long position(ByteString name) {
+        return BigEndian.decode(name, 0, Long.BYTES);
     }
 
     /**

@@ -5,6 +5,7 @@ import com.google.common.math.IntMath;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
+import io.aitta.kv.rows.BigEndian;
 import java.io.IOException;
 import java.math.RoundingMode;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ final class RankTree {
         }
 
         private static long number(ByteString metadata, int index) {
-            return Elements.numberAt(metadata, 1 + index * NUMBER_BYTES, NUMBER_BYTES);
+            return BigEndian.decode(metadata, 1 + index * NUMBER_BYTES, NUMBER_BYTES);
         }
 
         int bytes() {
@@ -72,10 +73,10 @@ final class RankTree {
             return nodes == 0
                     ? ByteString.EMPTY
                     : ByteString.copyFrom(List.of(
-                            Elements.bigEndian(MARKER, 1),
-                            Elements.bigEndian(nodes, NUMBER_BYTES),
-                            Elements.bigEndian(rootId, NUMBER_BYTES),
-                            Elements.bigEndian(lastId, NUMBER_BYTES)));
+                            BigEndian.encode(MARKER, 1),
+                            BigEndian.encode(nodes, NUMBER_BYTES),
+                            BigEndian.encode(rootId, NUMBER_BYTES),
+                            BigEndian.encode(lastId, NUMBER_BYTES)));
         }
     }
 
@@ -487,6 +488,6 @@ final class RankTree {
     }
 
     private static ByteString name(Node node) {
-        return NODE.concat(Elements.bigEndian(node.id, Summary.NUMBER_BYTES));
+        return NODE.concat(BigEndian.encode(node.id, Summary.NUMBER_BYTES));
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.BigEndian;
 import java.math.BigDecimal;
 import java.math.MathContext;
 
@@ -25,11 +26,11 @@ public final class Scores {
     }
 
     static ByteString encode(double score) {
-        return Elements.bigEndian(sortable(score), BYTES);
+        return BigEndian.encode(sortable(score), BYTES);
     }
 
-    static double decode(ByteString bytes, int offset) {
-        long sortable = Elements.numberAt(bytes, offset, BYTES);
+    public static double decode(ByteString bytes, int offset) {
+        long sortable = BigEndian.decode(bytes, offset, BYTES);
         return Double.longBitsToDouble(sortable < 0 ? sortable ^ Long.MIN_VALUE : ~sortable);
     }
 

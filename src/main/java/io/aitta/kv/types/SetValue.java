@@ -2,7 +2,8 @@ package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.KeyspaceEvent;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.space.KeyspaceEvent;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -19,7 +20,7 @@ import java.util.function.Predicate;
  */
 public final class SetValue {
     private static final ByteString INDEX = ByteString.copyFromUtf8("i");
-    static final ByteString MEMBER = ByteString.copyFromUtf8("m");
+    public static final ByteString MEMBER = ByteString.copyFromUtf8("m");
 
     private final Elements rows;
 
@@ -101,12 +102,12 @@ public final class SetValue {
     }
 
     /** The member that a row stands for; empty for a row of the index. */
-    static Optional<ByteString> memberOf(ByteString name) {
+    public static Optional<ByteString> memberOf(ByteString name) {
         return name.startsWith(MEMBER) ? Optional.of(name.substring(1)) : Optional.empty();
     }
 
     private static ByteString encode(long number) {
         int checked = Math.toIntExact(number);
-        return Elements.bigEndian(checked, Integer.BYTES);
+        return BigEndian.encode(checked, Integer.BYTES);
     }
 }

@@ -3,8 +3,9 @@ package io.aitta.kv.types;
 import com.google.common.collect.Lists;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.MeteredRows;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SortedSetValue {
     private static final ByteString INDEX = ByteString.copyFromUtf8("i");
-    static final ByteString MEMBER = ByteString.copyFromUtf8("m");
+    public static final ByteString MEMBER = ByteString.copyFromUtf8("m");
     private static final int HASH_BYTES = Integer.BYTES;
 
     /**
@@ -41,7 +42,7 @@ public final class SortedSetValue {
         public static final Comparator<Entry> ORDER = Comparator.<Entry>comparingDouble(entry -> entry.score + 0.0)
                 .thenComparing(Entry::member, Elements.ORDER);
 
-        static Entry ofIndex(ByteString name) {
+        public static Entry ofIndex(ByteString name) {
             return new Entry(name.substring(1 + Scores.BYTES), Scores.decode(name, 1));
         }
 
@@ -87,7 +88,7 @@ public final class SortedSetValue {
     }
 
     /** The number of members of a sorted set, computed from the row count and the metadata in its header. */
-    static long size(long rows, ByteString metadata) {
+    public static long size(long rows, ByteString metadata) {
         return (rows - RankTree.Summary.of(metadata).nodes()) / 2;
     }
 
@@ -106,7 +107,7 @@ public final class SortedSetValue {
     }
 
     private static ByteString scoreBound(double score, boolean isAfter) {
-        return INDEX.concat(Elements.bigEndian(Scores.sortable(score) + (isAfter ? 1 : 0), Scores.BYTES));
+        return INDEX.concat(BigEndian.encode(Scores.sortable(score) + (isAfter ? 1 : 0), Scores.BYTES));
     }
 
     /**
@@ -163,7 +164,7 @@ public final class SortedSetValue {
      * Visits the index rows whose names are at least {@code from}, which may be any byte string. {@link Entry#ofIndex}
      * decodes the names.
      */
-    void visitIndex(ByteString from, BiPredicate<ByteString, ByteString> visitor) {
+    public void visitIndex(ByteString from, BiPredicate<ByteString, ByteString> visitor) {
         index.visit(Elements.ORDER.compare(from, INDEX) < 0 ? INDEX : from, RankTree.NODE, false, visitor);
     }
 
@@ -188,7 +189,7 @@ public final class SortedSetValue {
     /** Visits members in the order of their {@link Entry#hash hashes}. Returns whether the visitor stopped. */
     public boolean visitByHash(long firstHash, Predicate<Entry> visitor) {
         return rows.visit(
-                MEMBER.concat(Elements.bigEndian(firstHash, HASH_BYTES)),
+                MEMBER.concat(BigEndian.encode(firstHash, HASH_BYTES)),
                 null,
                 false,
                 (name, score) -> visitor.test(new Entry(name.substring(1 + HASH_BYTES), Scores.decode(score, 0))));
@@ -255,14 +256,14 @@ public final class SortedSetValue {
     }
 
     /** The member that a row stands for; empty for a row of the index or the tree. */
-    static Optional<ByteString> memberOf(ByteString name) {
+    public static Optional<ByteString> memberOf(ByteString name) {
         return name.startsWith(MEMBER) && name.size() > HASH_BYTES
                 ? Optional.of(name.substring(1 + HASH_BYTES))
                 : Optional.empty();
     }
 
     private static ByteString memberName(ByteString member) {
-        return MEMBER.concat(Elements.bigEndian(hashOf(member), HASH_BYTES)).concat(member);
+        return MEMBER.concat(BigEndian.encode(hashOf(member), HASH_BYTES)).concat(member);
     }
 
     private static long hashOf(ByteString member) {

@@ -1,9 +1,11 @@
 package io.aitta.kv.types;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ValueType;

@@ -1,5 +1,6 @@
 package io.aitta.kv.types;
 
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 import java.util.OptionalLong;

@@ -142,7 +142,7 @@ public final class ReadGate {
     /**
      * Reads keys, if this replica may serve the read without asking other replicas. Returns empty otherwise.
      *
-     * @throws io.aitta.kv.WrongPartition if this replica does not own all of the keys
+     * @throws io.aitta.kv.space.WrongPartition if this replica does not own all of the keys
      */
     public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
         return readChecked(level, permission -> readApplied(gets, permission), unused -> {});

@@ -1,9 +1,9 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.Exceptions;
-import io.aitta.kv.WorkMemory;
-import io.aitta.kv.WrongPartition;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;

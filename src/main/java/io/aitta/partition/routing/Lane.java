@@ -5,7 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Deferral;
-import io.aitta.kv.TimeLimit;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;

@@ -78,8 +78,8 @@ public interface ReplicaStore {
     /**
      * Serves gets as of one point in time, in order. Values that expired at or before {@code nowMillis} are absent.
      *
-     * @throws io.aitta.kv.WrongPartition if the replica does not own a key at that time
-     * @throws io.aitta.kv.WorkMemory.Exhausted if there is no memory for a large reply now
+     * @throws io.aitta.kv.space.WrongPartition if the replica does not own a key at that time
+     * @throws io.aitta.kv.space.WorkMemory.Exhausted if there is no memory for a large reply now
      * @throws StoreException if a value is corrupt
      */
     default List<GetOutcome> get(List<GetOperation> gets, long nowMillis) {

@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
-import io.aitta.kv.types.Chunks;
-import io.aitta.kv.types.Expiry;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -6,7 +6,7 @@ import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.LiveImportState;
+import io.aitta.kv.rows.LiveImportState;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,12 +3,11 @@ package io.aitta.transfer.redis;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.stream.StreamEdits;
-import io.aitta.kv.types.Chunks;
+import io.aitta.kv.codec.ElementCodec;
+import io.aitta.kv.codec.RedisEdits;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
-import io.aitta.kv.types.ElementCodec;
 import io.aitta.kv.types.HashValue;
-import io.aitta.kv.types.RedisEdits;
 import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
@@ -162,7 +161,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
                     .filter(element -> !isEntry(element))
                     .ifPresent(others::add);
         }
-        parts.add(StreamEdits.withoutEntries(
+        parts.add(RedisEdits.streamWithoutEntries(
                 others, codec.decodeMetadata(header.getValue()).orElseThrow()));
         parts.flush();
         for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.collect.Lists;
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryRedis;
-import io.aitta.kv.WorkMemory;
+import io.aitta.kv.space.WorkMemory;
 import java.util.HashSet;
 import java.util.List;
 import java.util.stream.Collectors;

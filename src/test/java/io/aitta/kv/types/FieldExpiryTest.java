@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.Operations;
+import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import java.nio.charset.StandardCharsets;

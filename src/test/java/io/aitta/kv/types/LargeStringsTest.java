@@ -8,6 +8,7 @@ import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TestOperations;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Outcome;

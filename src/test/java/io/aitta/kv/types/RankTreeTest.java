@@ -7,13 +7,14 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
 import io.aitta.kv.Commands;
-import io.aitta.kv.KeySpace;
 import io.aitta.kv.KeySpaces;
-import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.MemoryState;
-import io.aitta.kv.Rejected;
-import io.aitta.kv.TimeLimit;
+import io.aitta.kv.codec.ElementCodec;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.types.RankTree.Node;
 import io.aitta.kv.types.RankTree.Shape;
 import io.aitta.kv.types.SortedSetValue.Entry;
@@ -144,7 +145,7 @@ public class RankTreeTest {
         assertThat(state.fields().get(KEY)).hasSize(2 * 128);
         add(128, 3_000);
         assertThat(new Checker(state, KEY, Shape.DEFAULT).height).isEqualTo(2);
-        assertThat(ValueTypes.length(Value.of(state.values().get(KEY)))).isEqualTo(3_000);
+        assertThat(ElementCodec.length(Value.of(state.values().get(KEY)))).isEqualTo(3_000);
 
         redis.call("zremrangebyrank k 32 -33");
         assertThat(state.fields().get(KEY)).hasSize(2 * 64);

@@ -7,7 +7,7 @@ import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.ScanOptions;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;

@@ -13,7 +13,7 @@ import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.ScanOptions;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;

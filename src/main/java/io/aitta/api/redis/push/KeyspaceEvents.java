@@ -1,10 +1,10 @@
 package io.aitta.api.redis.push;
 
-import static io.aitta.kv.KeyspaceEvent.DEL;
-import static io.aitta.kv.KeyspaceEvent.EXPIRE;
-import static io.aitta.kv.KeyspaceEvent.EXPIRED;
-import static io.aitta.kv.KeyspaceEvent.PERSIST;
-import static io.aitta.kv.KeyspaceEvent.SET;
+import static io.aitta.kv.space.KeyspaceEvent.DEL;
+import static io.aitta.kv.space.KeyspaceEvent.EXPIRE;
+import static io.aitta.kv.space.KeyspaceEvent.EXPIRED;
+import static io.aitta.kv.space.KeyspaceEvent.PERSIST;
+import static io.aitta.kv.space.KeyspaceEvent.SET;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.CharMatcher;
@@ -12,8 +12,8 @@ import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable;
 import io.aitta.common.NumberedDatabases;
-import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.ReservedChannels;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.topology.TableInfo;

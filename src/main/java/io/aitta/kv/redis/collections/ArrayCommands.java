@@ -3,14 +3,11 @@ package io.aitta.kv.redis.collections;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
 import com.google.common.collect.Lists;
 import com.google.common.primitives.UnsignedLongs;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -18,7 +15,9 @@ import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.streams.Streams;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.ArrayValue;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
@@ -175,7 +174,7 @@ public final class ArrayCommands {
      * from index 0 to the end.
      */
     private static Action lastItems(Invocation call) {
-        long wanted = Streams.integer(call, 2, "invalid COUNT");
+        long wanted = call.integer(2, "invalid COUNT");
         boolean newestFirst = call.endsWithOption(3, "REV");
         if (wanted <= 0) {
             return keys -> Replies.array().build();
@@ -289,7 +288,7 @@ public final class ArrayCommands {
      * written.
      */
     private static Action ring(Invocation call) {
-        long size = Streams.integer(call, 2, "invalid size");
+        long size = call.integer(2, "invalid size");
         require(size > 0, "size must be positive");
         var values = call.newValuesFrom(3);
         return write(call, KeyspaceEvent.ARRING, array -> {

@@ -1,12 +1,11 @@
 package io.aitta.kv.redis.collections;
 
+import static io.aitta.kv.redis.RedisException.require;
 import static io.aitta.kv.redis.collections.ArrayCommands.index;
-import static io.aitta.kv.redis.streams.Streams.require;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Glob;
@@ -14,7 +13,7 @@ import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.streams.Streams;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.types.ArrayValue;
 import io.aitta.proto.v1.RedisReply;
 import java.math.BigDecimal;
@@ -96,7 +95,7 @@ final class ArraySearch {
                 flags.add(call.word(i));
                 continue;
             }
-            switch (Streams.option(call, i++)) {
+            switch (call.option(i++)) {
                 case "EXACT", "MATCH", "GLOB" -> tests.add(i - 1);
                 case "LIMIT" -> limit = limit(call, i);
                 case "RE" -> throw RedisException.limit("ARGREP does not support RE; use GLOB, MATCH or EXACT");

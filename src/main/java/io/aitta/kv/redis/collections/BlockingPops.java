@@ -3,7 +3,6 @@ package io.aitta.kv.redis.collections;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Arguments;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
@@ -36,7 +35,7 @@ public final class BlockingPops {
      * @return empty if the command is not one of these pops, or its reply shows that it took nothing
      */
     public static Optional<RedisCommand> undo(RedisCommand pop, RedisReply reply) {
-        var call = new Arguments(DataCommands.definitionOf(pop).name(), pop.getArgumentsList());
+        var call = new Arguments(pop.getArguments(0).toStringUtf8(), pop.getArgumentsList());
         String name = call.text(0);
         if (!includes(name) || reply.getElementsCount() == 0) {
             return Optional.empty();
@@ -61,7 +60,7 @@ public final class BlockingPops {
     private static RedisCommand push(ByteString key, boolean toRight, List<RedisReply> items) {
         var arguments = new ArrayList<>(List.of(key));
         Lists.reverse(items).forEach(item -> arguments.add(item.getText()));
-        return DataCommands.named(toRight ? "rpush" : "lpush").with(arguments);
+        return command(toRight ? "rpush" : "lpush", arguments);
     }
 
     /** @param pairs each a member and its score */
@@ -71,6 +70,13 @@ public final class BlockingPops {
             arguments.add(pair.get(1).getText());
             arguments.add(pair.get(0).getText());
         }
-        return DataCommands.named("zadd").with(arguments);
+        return command("zadd", arguments);
+    }
+
+    private static RedisCommand command(String name, List<ByteString> arguments) {
+        return RedisCommand.newBuilder()
+                .addArguments(ByteString.copyFromUtf8(name))
+                .addAllArguments(arguments)
+                .build();
     }
 }

@@ -4,8 +4,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Invocation;
@@ -14,6 +12,8 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ScanOptions;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.SortedSetValue;
 import io.aitta.kv.types.SortedSetValue.Entry;
 import io.aitta.proto.v1.RedisReply;

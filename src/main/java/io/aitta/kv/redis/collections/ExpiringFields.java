@@ -1,16 +1,16 @@
 package io.aitta.kv.redis.collections;
 
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,8 +5,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -16,6 +14,8 @@ import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.RedisReply;
 import java.util.HashSet;

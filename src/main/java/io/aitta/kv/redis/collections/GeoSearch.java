@@ -5,9 +5,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -16,7 +13,9 @@ import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.streams.Streams;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.SortedSetValue;
 import io.aitta.kv.types.SortedSetValue.Entry;
 import io.aitta.proto.v1.RedisReply;
@@ -190,7 +189,7 @@ final class GeoSearch implements Action {
 
     /** Reads the number of vertices and their coordinates. Returns the position of the last latitude. */
     private int readPolygon(int countAt, int left) {
-        long vertices = Streams.integer(call, countAt, "invalid number of vertices");
+        long vertices = call.integer(countAt, "invalid number of vertices");
         require(vertices >= 3 && vertices <= left / 2, "GEOSEARCH BYPOLYGON must have at least 3 vertices");
         polygon = new GeoPolygon(IntStream.range(0, (int) vertices)
                 .mapToObj(vertex -> GeoCommands.point(call, countAt + 1 + 2 * vertex))

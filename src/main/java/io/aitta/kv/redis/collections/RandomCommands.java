@@ -3,8 +3,6 @@ package io.aitta.kv.redis.collections;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -12,6 +10,8 @@ import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.SortedSetValue;
 import io.aitta.kv.types.SortedSetValue.Entry;
 import io.aitta.proto.v1.RedisReply;

@@ -7,7 +7,6 @@ import static io.aitta.kv.redis.collections.SortedSetCommands.elements;
 import static io.aitta.kv.redis.collections.SortedSetCommands.open;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
@@ -17,6 +16,7 @@ import io.aitta.kv.redis.Ranks;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.SortedSetValue;
 import io.aitta.kv.types.Window;

@@ -4,10 +4,8 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Keys;
@@ -16,6 +14,7 @@ import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ScanOptions;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.RedisReply;
@@ -60,6 +59,7 @@ public final class ScriptCall {
 
     private static final int FIRST_KEY = 3;
 
+    private final Registry commands;
     private final Invocation call;
     private final int keyCount;
     private final boolean isReadOnly;
@@ -83,13 +83,13 @@ public final class ScriptCall {
      * because the check for a full disk is made for each command that the script calls.
      */
     public static void register(Registry registry) {
-        registry.add(
-                "evalsha", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, false)::run);
-        registry.add(
-                "evalsha_ro", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, true)::run);
+        var access = DataCommand.Access.SHRINK;
+        registry.add("evalsha", -3, access, Keys.counted(2), call -> new ScriptCall(registry, call, false)::run);
+        registry.add("evalsha_ro", -3, access, Keys.counted(2), call -> new ScriptCall(registry, call, true)::run);
     }
 
-    private ScriptCall(Invocation call, boolean isReadOnlyCommand) {
+    private ScriptCall(Registry commands, Invocation call, boolean isReadOnlyCommand) {
+        this.commands = commands;
         this.call = call;
         long count = call.integer(2);
         if (count < 0 || count > call.size() - FIRST_KEY) {
@@ -136,6 +136,12 @@ public final class ScriptCall {
         return call.from(FIRST_KEY + keyCount);
     }
 
+    /** See {@link Registry#find}. */
+    @Nullable
+    DataCommand find(RedisCommand command) {
+        return commands.find(command);
+    }
+
     boolean isPermitted(DataCommand command) {
         return command.isRead() || script().getCallerMayWrite();
     }
@@ -153,7 +159,7 @@ public final class ScriptCall {
             requireOneSlot(name, requireArity(arguments, name.equals("keys") ? 2 : -2));
             return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
         }
-        var definition = DataCommands.find(command);
+        var definition = find(command);
         if (definition == null) {
             return executePortCommand(name, arguments);
         }
@@ -164,7 +170,7 @@ public final class ScriptCall {
             throw new RedisException(
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
         } else if (call.table().getSharded()
-                && !DataCommands.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
+                && !definition.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
             throw new RedisException("ERR Script attempted to access keys that do not hash to the same slot");
         } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
             throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
@@ -174,12 +180,12 @@ public final class ScriptCall {
         }
         hasWritten |= !definition.isRead();
         if (tracked != null && untracked == null) {
-            untracked = DataCommands.keysOf(command).stream()
+            untracked = definition.keysOf(command).stream()
                     .filter(key -> !tracked.contains(key))
                     .findFirst()
                     .orElse(null);
         }
-        return DataCommands.runNested(command, call.table(), keys);
+        return definition.runNested(command, call.table(), keys);
     }
 
     /**

@@ -4,11 +4,10 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.lua.Limits;
 import io.aitta.lua.LuaFunction;
 import io.aitta.lua.LuaStack;
@@ -186,7 +185,7 @@ final class ScriptEngine {
             stack.resize(0);
             return raise(stack, cold.getMessage());
         } catch (RedisException rejected) {
-            reply = DataCommands.replyUnlessLimit(rejected);
+            reply = Replies.errorUnlessLimit(rejected);
         }
         sandbox.extendTime(keys().earnScriptTime());
         stack.resize(0);
@@ -226,8 +225,7 @@ final class ScriptEngine {
 
     private int checkPermission(LuaStack stack) {
         var name = ByteString.copyFromUtf8(stack.string(1).toLowerCase(Locale.ROOT));
-        var command =
-                DataCommands.find(RedisCommand.newBuilder().addArguments(name).build());
+        var command = call().find(RedisCommand.newBuilder().addArguments(name).build());
         return command == null
                 ? raise(stack, "Invalid command passed to redis.acl_check_cmd()")
                 : stack.push(call().isPermitted(command));

@@ -2,7 +2,6 @@ package io.aitta.kv.redis.scripts;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Numbers;
@@ -10,7 +9,8 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ScanOptions;
 import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Optional;

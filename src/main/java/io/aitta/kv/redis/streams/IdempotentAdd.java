@@ -1,15 +1,15 @@
 package io.aitta.kv.redis.streams;
 
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.strings.Xxh3;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.stream.IdempotentIds;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -68,7 +68,7 @@ final class IdempotentAdd {
     static Action configure(Invocation call) {
         require(call.hasAfter(1), "At least one parameter must be specified");
         for (int i = 2; i < call.size(); i += 2) {
-            require(List.of("IDMP-DURATION", "IDMP-MAXSIZE").contains(Streams.option(call, i)), "syntax error");
+            require(List.of("IDMP-DURATION", "IDMP-MAXSIZE").contains(call.option(i)), "syntax error");
         }
         int seconds = setting(call, "IDMP-DURATION", IdempotentIds.MAX_SECONDS, "seconds");
         int perProducer = setting(call, "IDMP-MAXSIZE", IdempotentIds.MAX_PER_PRODUCER, "entries");

@@ -1,14 +1,14 @@
 package io.aitta.kv.redis.streams;
 
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
@@ -40,7 +40,7 @@ final class StreamClaim {
         this.call = call;
         nowMillis = keys.clockMillis();
         deliveredMillis = nowMillis;
-        minIdleMillis = Streams.integer(call, 4, "Invalid min-idle-time argument for " + call.word(0));
+        minIdleMillis = call.integer(4, "Invalid min-idle-time argument for " + call.word(0));
         stream = Streams.open(call, keys, 1);
         group = Streams.group(call, stream);
         event = Streams.consumerEvent(group, call.bytes(3));
@@ -67,12 +67,12 @@ final class StreamClaim {
         for (int i = from; i < call.size(); i++) {
             String word = call.word(i);
             String invalid = "Invalid " + word + " option argument for XCLAIM";
-            switch (word.equals("FORCE") || word.equals("JUSTID") ? word : Streams.option(call, i)) {
+            switch (word.equals("FORCE") || word.equals("JUSTID") ? word : call.option(i)) {
                 case "FORCE" -> isForced = true;
                 case "JUSTID" -> wantsOnlyIds = true;
-                case "IDLE" -> deliveredMillis = nowMillis - Streams.integer(call, ++i, invalid);
-                case "TIME" -> deliveredMillis = Streams.integer(call, ++i, invalid);
-                case "RETRYCOUNT" -> deliveries = Streams.integer(call, ++i, invalid);
+                case "IDLE" -> deliveredMillis = nowMillis - call.integer(++i, invalid);
+                case "TIME" -> deliveredMillis = call.integer(++i, invalid);
+                case "RETRYCOUNT" -> deliveries = call.integer(++i, invalid);
                 case "LASTID" -> {
                     var id = Streams.id(call.text(++i));
                     group.moveTo(id.isAfter(group.lastId()) ? id : group.lastId(), group.entriesRead());
@@ -91,8 +91,8 @@ final class StreamClaim {
             if (call.word(i).equals("JUSTID")) {
                 justId = true;
             } else {
-                require(Streams.option(call, i).equals("COUNT"), "syntax error");
-                count = Streams.integer(call, ++i, "COUNT must be > 0");
+                require(call.option(i).equals("COUNT"), "syntax error");
+                count = call.integer(++i, "COUNT must be > 0");
                 require(count > 0 && count <= Long.MAX_VALUE / StreamId.BYTES, "COUNT must be > 0");
             }
         }

@@ -3,13 +3,10 @@ package io.aitta.kv.redis.streams;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -18,6 +15,9 @@ import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.References;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
@@ -164,7 +164,7 @@ public final class StreamCommands {
 
         Options(Invocation call, boolean isAdd) {
             for (; end < call.size(); end++) {
-                String option = Streams.option(call, end);
+                String option = call.option(end);
                 if (option.equals("MAXLEN") || option.equals("MINID")) {
                     readThreshold(call, option.equals("MAXLEN"));
                 } else if (option.equals("LIMIT")) {
@@ -206,7 +206,7 @@ public final class StreamCommands {
         private void readThreshold(Arguments call, boolean isLength) {
             require(!trims, "syntax error, MAXLEN and MINID options at the same time are not compatible");
             trims = true;
-            String modifier = Streams.option(call, ++end);
+            String modifier = call.option(++end);
             isApproximate = modifier.equals("~");
             end += isApproximate || modifier.equals("=") ? 1 : 0;
             if (isLength) {
@@ -256,7 +256,7 @@ public final class StreamCommands {
         var to = Streams.bound(call.text(3), !reverse);
         long count = Long.MAX_VALUE;
         for (int i = 4; i < call.size(); i += 2) {
-            require(Streams.option(call, i).equals("COUNT"), "syntax error");
+            require(call.option(i).equals("COUNT"), "syntax error");
             count = call.integer(i + 1);
         }
         long wanted = count;
@@ -282,11 +282,11 @@ public final class StreamCommands {
         long added = -1;
         var deleted = StreamId.ZERO;
         for (int i = 3; i < call.size(); i += 2) {
-            if (Streams.option(call, i).equals("ENTRIESADDED")) {
+            if (call.option(i).equals("ENTRIESADDED")) {
                 added = call.integer(i + 1);
                 require(added >= 0, "entries_added must be positive");
             } else {
-                require(Streams.option(call, i).equals("MAXDELETEDID"), "syntax error");
+                require(call.option(i).equals("MAXDELETEDID"), "syntax error");
                 deleted = Streams.id(call.text(i + 1));
                 require(
                         !deleted.isAfter(id),

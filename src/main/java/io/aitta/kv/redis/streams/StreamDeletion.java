@@ -1,16 +1,16 @@
 package io.aitta.kv.redis.streams;
 
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
 import com.google.common.base.Enums;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.References;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
@@ -33,7 +33,7 @@ final class StreamDeletion implements Action {
         this.acknowledges = acknowledges;
         References given = null;
         for (int i = acknowledges ? 3 : 2; i < call.size(); i++) {
-            if (Streams.option(call, i).equals("IDS")) {
+            if (call.option(i).equals("IDS")) {
                 long count = call.atLeast(++i, 1, "ERR Number of IDs must be a positive integer");
                 require(count < call.size() - i, "The `numids` parameter must match the number of arguments");
                 ids = Streams.ids(call.from(i + 1).subList(0, (int) count));

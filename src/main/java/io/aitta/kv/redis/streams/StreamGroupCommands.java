@@ -1,12 +1,12 @@
 package io.aitta.kv.redis.streams;
 
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
-import io.aitta.kv.KeyspaceEvent;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.ConsumerGroup.Member;
 import io.aitta.kv.stream.StreamId;
@@ -89,7 +89,7 @@ final class StreamGroupCommands {
             if (isCreate && call.word(i).equals("MKSTREAM")) {
                 mayCreate = true;
             } else {
-                require(Streams.option(call, i).equals("ENTRIESREAD"), "syntax error");
+                require(call.option(i).equals("ENTRIESREAD"), "syntax error");
                 read = call.integer(++i);
                 require(read >= StreamValue.UNKNOWN, "value for ENTRIESREAD must be positive or -1");
             }
@@ -135,12 +135,12 @@ final class StreamGroupCommands {
         for (int i = 4; i < call.size(); i++) {
             if (call.word(i).equals("FORCE")) {
                 isForced = true;
-            } else if (Streams.option(call, i).equals("RETRYCOUNT")) {
+            } else if (call.option(i).equals("RETRYCOUNT")) {
                 long given = call.integer(++i);
                 require(given >= 0, "Invalid RETRYCOUNT value, must be >= 0");
                 deliveries = before -> given;
             } else {
-                require(Streams.option(call, i).equals("IDS"), "Unrecognized XNACK option '" + call.text(i) + "'");
+                require(call.option(i).equals("IDS"), "Unrecognized XNACK option '" + call.text(i) + "'");
                 long count = call.atLeast(++i, 1, "ERR numids must be a positive integer");
                 require(count < call.size() - i, "number of IDs doesn't match numids");
                 ids = Streams.ids(call.from(i + 1).subList(0, (int) count));

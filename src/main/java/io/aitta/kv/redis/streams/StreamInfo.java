@@ -1,14 +1,15 @@
 package io.aitta.kv.redis.streams;
 
+import static io.aitta.kv.redis.RedisException.require;
 import static io.aitta.kv.redis.streams.StreamGroupCommands.withSize;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.ConsumerGroup.Member;
 import io.aitta.kv.stream.IdIndex;
@@ -34,7 +35,7 @@ final class StreamInfo {
                     yield keys -> new StreamInfo(call, keys).summary();
                 }
                 boolean hasCount = call.size() == 6 && call.word(4).equals("COUNT");
-                Streams.require(call.word(3).equals("FULL") && (call.size() == 4 || hasCount), "syntax error");
+                require(call.word(3).equals("FULL") && (call.size() == 4 || hasCount), "syntax error");
                 long count = hasCount && call.integer(5) >= 0 ? call.integer(5) : 10;
                 yield keys -> new StreamInfo(call, keys).full(count);
             }

@@ -1,17 +1,17 @@
 package io.aitta.kv.redis.streams;
 
-import static io.aitta.kv.redis.streams.Streams.require;
+import static io.aitta.kv.redis.RedisException.require;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.ConsumerGroup.Member;
 import io.aitta.kv.stream.StreamId;
@@ -84,12 +84,12 @@ final class StreamRead {
 
     /** Reads one option, and returns the number of arguments that it occupies, including its name. */
     private int readOption(Arguments call, int at) {
-        String option = Streams.option(call, at);
+        String option = call.option(at);
         switch (option) {
             case "STREAMS" -> firstKey = at + 1;
             case "COUNT" -> count = call.integer(at + 1) > 0 ? call.integer(at + 1) : Long.MAX_VALUE;
             case "BLOCK" -> {
-                timeoutMillis = Streams.integer(call, at + 1, "timeout is not an integer or out of range");
+                timeoutMillis = call.integer(at + 1, "timeout is not an integer or out of range");
                 require(timeoutMillis >= 0, "timeout is negative");
             }
             case "GROUP" -> group = at + 1;

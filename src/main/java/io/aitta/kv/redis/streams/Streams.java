@@ -1,15 +1,16 @@
 package io.aitta.kv.redis.streams;
 
+import static io.aitta.kv.redis.RedisException.require;
+
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.Invocation;
-import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
@@ -19,7 +20,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** The arguments and replies that the commands on streams share. Methods throw {@link RedisException}. */
-public final class Streams {
+final class Streams {
     private Streams() {}
 
     static StreamValue open(Invocation call, KeySpace keys, int position) throws Rejected {
@@ -74,24 +75,6 @@ public final class Streams {
      */
     static KeyspaceEvent consumerEvent(ConsumerGroup group, ByteString consumer) {
         return group.consumer(consumer).isEmpty() ? KeyspaceEvent.XGROUP_CREATECONSUMER : KeyspaceEvent.SILENT;
-    }
-
-    public static void require(boolean condition, String message) {
-        if (!condition) {
-            throw new RedisException("ERR " + message);
-        }
-    }
-
-    public static long integer(Arguments call, int position, String message) {
-        return Numbers.read(call.bytes(position)).orElseThrow(() -> new RedisException("ERR " + message));
-    }
-
-    /**
-     * Returns an option that needs a value, in upper case. Returns an empty string if the option is the last argument,
-     * so that it matches no name.
-     */
-    public static String option(Arguments call, int position) {
-        return call.hasAfter(position) ? call.word(position) : "";
     }
 
     // ---- ids

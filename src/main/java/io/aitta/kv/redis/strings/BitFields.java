@@ -1,12 +1,12 @@
 package io.aitta.kv.redis.strings;
 
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.StringValue;
 import io.aitta.proto.v1.RedisReply;
 import java.math.BigInteger;

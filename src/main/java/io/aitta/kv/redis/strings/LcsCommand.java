@@ -1,11 +1,11 @@
 package io.aitta.kv.redis.strings;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpace;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;

@@ -196,7 +196,7 @@ public interface PartitionAccess {
      * @param connection identifies the client connection; any number will do. A write that waits for the disk holds up
      *     only the later writes with the same number
      * @param hasScript whether the operation runs a script, which may take longer than its deadline:
-     *     see {@link io.aitta.kv.TimeLimit}
+     *     see {@link io.aitta.kv.space.TimeLimit}
      */
     record Write(
             PartitionId partition,

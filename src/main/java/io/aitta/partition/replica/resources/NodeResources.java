@@ -3,7 +3,7 @@ package io.aitta.partition.replica.resources;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.kv.RemovalHistory;
-import io.aitta.kv.WorkMemory;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.binlog.LogCache;
 import io.aitta.partition.replica.binlog.SharedFlush;
 import io.aitta.partition.replica.cold.ColdReads;

@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
@@ -26,16 +26,16 @@ public final class Lookups {
         }
     }
 
-    void clear() {
+    public void clear() {
         hits = 0;
         misses = 0;
     }
 
-    int hits() {
+    public int hits() {
         return hits;
     }
 
-    int misses() {
+    public int misses() {
         return misses;
     }
 }

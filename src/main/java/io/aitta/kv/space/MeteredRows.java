@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** Aborts an operation as a whole: unlike {@link Rejected}, a transaction does not catch it. */
-    static final class LimitExceeded extends RuntimeException {
+    public static final class LimitExceeded extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        final ErrorReason reason;
+        public final ErrorReason reason;
         private final String message;
 
         LimitExceeded(String what, long limit) {
@@ -65,7 +65,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      * The read limit of a write operation, in bytes, unless its size limit is higher. The read limit bounds how long
      * one operation keeps the partition busy.
      */
-    static final int MIN_READ_BYTES = 64 << 20;
+    public static final int MIN_READ_BYTES = 64 << 20;
 
     /** Optional work, such as the removal of expired keys, stops when the operation's changes reach this many bytes. */
     public static final int OPTIONAL_LOG_BYTES = 250_000;
@@ -139,7 +139,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      * The rows of a read-only request, which has no read limit: each row repeats its key, so a reply of the maximum
      * size may need several times as many bytes of rows.
      */
-    static MeteredRows ofRead(RowReader rows, SlotRange slots, TimeLimit timeLimit, WorkMemory.Claim memory) {
+    public static MeteredRows ofRead(RowReader rows, SlotRange slots, TimeLimit timeLimit, WorkMemory.Claim memory) {
         return new MeteredRows(rows, slots, timeLimit, memory, true, false, Optional.empty());
     }
 
@@ -149,7 +149,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      *     claiming {@link WorkMemory}
      * @param growthRejection the message with which {@link #requireDiskSpace} fails; empty if no disk is nearly full
      */
-    static MeteredRows ofEntry(
+    public static MeteredRows ofEntry(
             RowReader base,
             SlotRange slots,
             TimeLimit timeLimit,
@@ -159,7 +159,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         return new MeteredRows(base, slots, timeLimit, memory, false, claimsEarly, growthRejection);
     }
 
-    SlotRange slots() {
+    public SlotRange slots() {
         return slots;
     }
 
@@ -172,7 +172,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         return maxBytes;
     }
 
-    RowBatch batch() {
+    public RowBatch batch() {
         return batch;
     }
 
@@ -180,7 +180,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      * Starts the next operation, whose changes may take up to {@code operationBytes}. {@link #rollBack} returns to this
      * point.
      */
-    void savepoint(int operationBytes) {
+    public void savepoint(int operationBytes) {
         maxBytes = operationBytes;
         if (!claimsEarly) {
             grantedBytes = STEP_BYTES;
@@ -195,19 +195,19 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /** Undoes the writes of the current operation. Its reads still count, since they took time. */
-    void rollBack() {
+    public void rollBack() {
         batch.rollBack();
         rowBytes = rowBytesAtSavepoint;
         logBytes = logBytesAtSavepoint;
     }
 
     /** The size of the written rows, with their keys. */
-    long rowBytes() {
+    public long rowBytes() {
         return rowBytes;
     }
 
     /** The size of the changes in the log entry. */
-    long logBytes() {
+    public long logBytes() {
         return logBytes;
     }
 
@@ -217,19 +217,19 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /** Whether the entry has used so much time or memory that further operations should wait for the next one. */
-    boolean isExhausted() {
+    public boolean isExhausted() {
         return readBytes + rowBytes >= SizeLimits.ENTRY_WORK
                 || scriptNanos >= ENTRY_SCRIPT_NANOS
                 || busyNanos >= ENTRY_NANOS;
     }
 
     /** Whether the current operation alone has used up the time of an entry. */
-    boolean isOperationSlow() {
+    public boolean isOperationSlow() {
         return usedNanos() >= ENTRY_NANOS;
     }
 
     /** Whether the current operation has enough budget left for optional work. */
-    boolean hasHeadroom() {
+    public boolean hasHeadroom() {
         return readBytes - readBytesAtSavepoint < MIN_READ_BYTES / 4
                 && logBytes - logBytesAtSavepoint < OPTIONAL_LOG_BYTES
                 && usedNanos() < Math.min(nanosLeft(), OPTIONAL_WORK_NANOS);
@@ -287,7 +287,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         }
     }
 
-    void countLogged(int bytes) {
+    public void countLogged(int bytes) {
         logBytes += bytes;
         requireWritable(logBytes - logBytesAtSavepoint);
     }

@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import com.google.common.collect.Maps;
 import io.aitta.proto.record.v1.ChangeOrBuilder;

@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 /**
  * Limits the memory of the large reads, or of the large writes, that a node has in progress. A small request can cause

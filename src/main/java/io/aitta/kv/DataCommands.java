@@ -1,13 +1,23 @@
-package io.aitta.kv.redis;
+package io.aitta.kv;
 
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
-import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.DumpCommands;
+import io.aitta.kv.redis.FollowCommand;
+import io.aitta.kv.redis.KeyCommands;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.Publications;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.ReplayCommand;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.redis.collections.ArrayCommands;
 import io.aitta.kv.redis.collections.ElementScan;
 import io.aitta.kv.redis.collections.FieldExpiryCommands;
@@ -26,10 +36,10 @@ import io.aitta.kv.redis.streams.StreamCommands;
 import io.aitta.kv.redis.strings.BitCommands;
 import io.aitta.kv.redis.strings.HyperLogLogCommands;
 import io.aitta.kv.redis.strings.StringCommands;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
-import io.aitta.proto.record.v1.TableSettings;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.Collection;
 import java.util.Collections;
@@ -44,35 +54,35 @@ import org.jspecify.annotations.Nullable;
 /** Collects the Redis commands on keys, and runs them. Thread-safe. */
 public final class DataCommands {
     private static final Map<ByteString, DataCommand> COMMANDS = new HashMap<>();
+    private static final Registry REGISTRY = new Registry(COMMANDS, Feature.BASE);
 
     /** The commands whose replies or effects can show the time in microseconds. */
     private static final Set<String> READING_TIME = Set.of("time", "evalsha", "evalsha_ro");
 
     static {
-        var registry = new Registry(COMMANDS, Feature.BASE);
-        ScriptCall.register(registry);
-        StreamCommands.register(registry);
-        DumpCommands.register(registry);
-        ReplayCommand.register(registry);
-        FollowCommand.register(registry);
-        KeyCommands.register(registry);
-        registry.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));
-        Publications.register(registry);
-        StringCommands.register(registry);
-        BitCommands.register(registry);
-        HyperLogLogCommands.register(registry);
-        ListCommands.register(registry);
-        SetCommands.register(registry);
-        SortedSetCommands.register(registry);
-        SortedSetRanges.register(registry);
-        SortedSetAlgebra.register(registry);
-        GeoCommands.register(registry);
-        ElementScan.register(registry);
-        RandomCommands.register(registry);
-        SortCommand.register(registry);
-        HashCommands.register(registry);
-        FieldExpiryCommands.register(registry);
-        ArrayCommands.register(registry);
+        ScriptCall.register(REGISTRY);
+        StreamCommands.register(REGISTRY);
+        DumpCommands.register(REGISTRY);
+        ReplayCommand.register(REGISTRY);
+        FollowCommand.register(REGISTRY);
+        KeyCommands.register(REGISTRY);
+        REGISTRY.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));
+        Publications.register(REGISTRY);
+        StringCommands.register(REGISTRY);
+        BitCommands.register(REGISTRY);
+        HyperLogLogCommands.register(REGISTRY);
+        ListCommands.register(REGISTRY);
+        SetCommands.register(REGISTRY);
+        SortedSetCommands.register(REGISTRY);
+        SortedSetRanges.register(REGISTRY);
+        SortedSetAlgebra.register(REGISTRY);
+        GeoCommands.register(REGISTRY);
+        ElementScan.register(REGISTRY);
+        RandomCommands.register(REGISTRY);
+        SortCommand.register(REGISTRY);
+        HashCommands.register(REGISTRY);
+        FieldExpiryCommands.register(REGISTRY);
+        ArrayCommands.register(REGISTRY);
     }
 
     private DataCommands() {}
@@ -95,7 +105,7 @@ public final class DataCommands {
      * Looks up a command by the first argument, which must be in lower case. Returns null if there is no such command.
      */
     public static @Nullable DataCommand find(RedisCommand command) {
-        return command.getArgumentsCount() == 0 ? null : COMMANDS.get(command.getArguments(0));
+        return REGISTRY.find(command);
     }
 
     /** Like {@link #find(RedisCommand)}, for a command that must exist. */
@@ -105,7 +115,7 @@ public final class DataCommands {
 
     /** The keys among a command's arguments. The command must exist. */
     public static List<ByteString> keysOf(RedisCommand command) {
-        return Lists.transform(definitionOf(command).keyPositions(command), command::getArguments);
+        return definitionOf(command).keysOf(command);
     }
 
     /**
@@ -156,7 +166,8 @@ public final class DataCommands {
         }
         int maxBytes = KeySpace.maxBytes(request.getTable());
         if (!request.getTransaction()) {
-            var reply = run(request.getCommands(0), request.getTable(), keys, false, packer);
+            var command = request.getCommands(0);
+            var reply = definitionOf(command).run(command, request.getTable(), keys, packer);
             // Without a packer, the command runs on the primary, and its reply must fit into a log entry.
             if (packer == null && Replies.heapBytes(reply) > maxBytes) {
                 throw Rejected.replyTooLarge(maxBytes);
@@ -171,7 +182,7 @@ public final class DataCommands {
         var replies = Replies.array();
         long bytes = 0;
         for (var command : Scripts.commandsOf(request)) {
-            var reply = runNested(command, request.getTable(), keys);
+            var reply = definitionOf(command).runNested(command, request.getTable(), keys);
             replies.addElements(reply);
             bytes += Replies.ELEMENT_BYTES + Replies.heapBytes(reply);
             if (bytes > maxBytes) {
@@ -188,47 +199,5 @@ public final class DataCommands {
             }
         }
         return false;
-    }
-
-    /**
-     * Runs a command as part of a larger operation, such as a transaction or script. The command must exist. Its reply
-     * may be an error.
-     *
-     * @throws RedisException only for a {@linkplain RedisException#limit limit}, which must abort the whole operation
-     */
-    public static RedisReply runNested(RedisCommand command, TableSettings table, KeySpace keys) {
-        keys.checkTime();
-        return run(command, table, keys, true, null);
-    }
-
-    private static RedisReply run(
-            RedisCommand command, TableSettings table, KeySpace keys, boolean isNested, @Nullable ReplyPacker packer) {
-        var definition = definitionOf(command);
-        keys.lookups().setCounting(definition.isRead());
-        try {
-            return definition
-                    .prepare(command, table, keys.clockMillis(), isNested, packer, keys::hold)
-                    .run(keys);
-        } catch (RedisException error) {
-            return replyUnlessLimit(error);
-        } catch (Rejected rejected) {
-            if (rejected.reason() == ErrorReason.VALUE_TOO_LARGE) {
-                throw RedisException.limit("string exceeds maximum allowed size (" + rejected.getMessage() + ")");
-            }
-            return Replies.error(rejected.reason(), rejected.getMessage());
-        } finally {
-            keys.lookups().setCounting(false);
-        }
-    }
-
-    /**
-     * Converts an error into a reply. A {@linkplain RedisException#limit limit} is thrown again instead, so that
-     * neither EXEC nor a script's pcall can continue after it.
-     */
-    public static RedisReply replyUnlessLimit(RedisException error) {
-        if (error.isLimit()) {
-            throw error;
-        }
-        return Replies.error(error);
     }
 }

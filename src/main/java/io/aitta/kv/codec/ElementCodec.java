@@ -1,4 +1,4 @@
-package io.aitta.kv.types;
+package io.aitta.kv.codec;
 
 import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
@@ -9,12 +9,22 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STREAM;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.KeySpace;
-import io.aitta.kv.KeyspaceEvent;
-import io.aitta.kv.MeteredRows;
-import io.aitta.kv.Rejected;
+import io.aitta.kv.rows.HashSummary;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.stream.StreamValue;
+import io.aitta.kv.types.ArrayValue;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.HashValue;
+import io.aitta.kv.types.ListValue;
+import io.aitta.kv.types.Scores;
+import io.aitta.kv.types.SetValue;
+import io.aitta.kv.types.SortedSetValue;
+import io.aitta.kv.types.Value;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
@@ -285,6 +295,24 @@ public final class ElementCodec {
             case VALUE_TYPE_SORTED_SET, VALUE_TYPE_ARRAY -> items == 2;
             default -> items == 1;
         };
+    }
+
+    /**
+     * The number of elements of a collection. This differs from the number of rows: sets and sorted sets, for example,
+     * have two rows for each member. The fields of a hash count until they are removed, even if they have expired.
+     */
+    public static long length(Value header) {
+        return switch (header.type()) {
+            case VALUE_TYPE_SET -> header.fields() / 2;
+            case VALUE_TYPE_SORTED_SET -> SortedSetValue.size(header.fields(), metadata(header));
+            case VALUE_TYPE_HASH -> HashSummary.of(header.type(), metadata(header)).fields(header.fields());
+            case VALUE_TYPE_STREAM -> StreamElements.length(metadata(header));
+            default -> header.fields();
+        };
+    }
+
+    private static ByteString metadata(Value header) {
+        return withoutGeneration(header.type(), ByteString.copyFrom(header.bytes()));
     }
 
     private static ByteString score(ByteString stored) {

@@ -1,9 +1,7 @@
-package io.aitta.kv.types;
+package io.aitta.kv.rows;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.kv.rows.RowLayout;
-import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
@@ -40,11 +38,11 @@ public final class Chunks {
 
     /** The length in bytes of a chunked string, decoded from the {@link #metadata} in its header. */
     public static int lengthIn(ByteString metadata) {
-        return (int) Elements.numberAt(metadata, 0, Integer.BYTES);
+        return (int) BigEndian.decode(metadata, 0, Integer.BYTES);
     }
 
     public static ByteString metadata(int length) {
-        return Elements.bigEndian(length, Integer.BYTES);
+        return BigEndian.encode(length, Integer.BYTES);
     }
 
     /** The number of chunks that cover a string of {@code length} bytes. */
@@ -52,22 +50,22 @@ public final class Chunks {
         return (int) (((long) length + BYTES - 1) / BYTES);
     }
 
-    static ByteString name(int index) {
-        return Elements.bigEndian(index, Integer.BYTES);
+    public static ByteString name(int index) {
+        return BigEndian.encode(index, Integer.BYTES);
     }
 
     /** The position in the string at which the chunk with this name begins. */
     public static int offsetOf(ByteString name) {
-        return (int) Elements.numberAt(name, 0, Integer.BYTES) * BYTES;
+        return (int) BigEndian.decode(name, 0, Integer.BYTES) * BYTES;
     }
 
     /** The names of all chunks that a string of this length may have. */
-    static List<ByteString> names(int length) {
+    public static List<ByteString> names(int length) {
         return IntStream.range(0, count(length)).mapToObj(Chunks::name).toList();
     }
 
     /** A view of one chunk of a complete string; empty if the chunk lies beyond the end of the string. */
-    static ByteString chunkOf(ByteString value, int index) {
+    public static ByteString chunkOf(ByteString value, int index) {
         int from = Math.min(value.size(), index * BYTES);
         return value.substring(from, from + Math.min(BYTES, value.size() - from));
     }

@@ -1,16 +1,16 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.types.Elements;
-import io.aitta.kv.types.Expiry;
-import io.aitta.kv.types.ValueTypes;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Publication;

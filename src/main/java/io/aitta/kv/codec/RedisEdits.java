@@ -1,9 +1,18 @@
-package io.aitta.kv.types;
+package io.aitta.kv.codec;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeyspaceEvent;
+import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.stream.StreamEdits;
+import io.aitta.kv.stream.StreamId;
+import io.aitta.kv.types.ArrayValue;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.HashValue;
+import io.aitta.kv.types.ListValue;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.FieldRange;
@@ -99,6 +108,19 @@ public final class RedisEdits {
             case VALUE_TYPE_UNSPECIFIED, UNRECOGNIZED -> throw unknown("type");
         }
         return edit.commands;
+    }
+
+    /**
+     * Returns a stream's first element for {@link #load}, which creates it with its groups but without its entries.
+     * The element becomes a RESTORE command, because no other command can create a pending entry for a stream entry
+     * that was deleted.
+     *
+     * @param others all elements of the stream except its entries and its "state" element
+     */
+    public static Element streamWithoutEntries(List<Element> others, Element state) {
+        var elements = new ArrayList<>(others);
+        elements.add(Element.of("state", StreamId.ZERO, state.get(2), StreamId.ZERO));
+        return Element.of("payload", new Rdb(ValueType.VALUE_TYPE_STREAM, elements).encode());
     }
 
     /**
@@ -202,7 +224,7 @@ public final class RedisEdits {
     private void changeArray(Event change) {
         var bare = withoutGeneration(change);
         for (var range : bare.getDeletedRangesList()) {
-            long last = Elements.numberAt(range.getTo(), 0, Long.BYTES) - 1;
+            long last = BigEndian.decode(range.getTo(), 0, Long.BYTES) - 1;
             commands.add(
                     Element.of("ARDELRANGE", key, ArrayValue.indexText(range.getFrom()), Long.toUnsignedString(last)));
         }

@@ -1,6 +1,7 @@
-package io.aitta.kv.types;
+package io.aitta.kv.codec;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.types.Element;
 import java.util.List;
 import java.util.Optional;
 

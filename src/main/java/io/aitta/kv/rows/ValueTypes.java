@@ -1,13 +1,11 @@
-package io.aitta.kv.types;
+package io.aitta.kv.rows;
 
-import com.google.protobuf.ByteString;
-import io.aitta.kv.stream.StreamElements;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 import java.util.EnumSet;
 import java.util.Optional;
 
-/** The type, the type name and the length of a stored value, for code that handles values of all types. */
+/** The type of a stored value and the name of that type, for code that handles values of all types. */
 public final class ValueTypes {
     private ValueTypes() {}
 
@@ -34,24 +32,5 @@ public final class ValueTypes {
         return EnumSet.range(ValueType.VALUE_TYPE_STRING, ValueType.VALUE_TYPE_ARRAY).stream()
                 .filter(type -> name(type).equals(name))
                 .findAny();
-    }
-
-    /**
-     * The number of elements of a collection. This differs from the number of rows: sets and sorted sets, for example,
-     * have two rows for each member. The fields of a hash count until they are removed, even if they have expired.
-     */
-    public static long length(Value header) {
-        return switch (header.type()) {
-            case VALUE_TYPE_SET -> header.fields() / 2;
-            case VALUE_TYPE_SORTED_SET -> SortedSetValue.size(header.fields(), metadata(header));
-            case VALUE_TYPE_HASH ->
-                HashValue.Summary.of(header.type(), metadata(header)).fields(header.fields());
-            case VALUE_TYPE_STREAM -> StreamElements.length(metadata(header));
-            default -> header.fields();
-        };
-    }
-
-    private static ByteString metadata(Value header) {
-        return ElementCodec.withoutGeneration(header.type(), ByteString.copyFrom(header.bytes()));
     }
 }

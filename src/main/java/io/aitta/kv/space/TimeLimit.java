@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import io.aitta.proto.v1.ErrorReason;
 import java.util.function.LongSupplier;

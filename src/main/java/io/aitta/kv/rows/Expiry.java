@@ -1,7 +1,6 @@
-package io.aitta.kv.types;
+package io.aitta.kv.rows;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.types.HashValue.Summary;
 import io.aitta.proto.record.v1.ChangeOrBuilder;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
@@ -12,7 +11,7 @@ public final class Expiry {
 
     /** Whether a key reads as missing: its expiry time has passed, or it is a hash and all its fields have expired. */
     public static boolean isExpired(StoredValue row, long nowMillis) {
-        var hash = Summary.of(row.getType(), row.getValue());
+        var hash = HashSummary.of(row.getType(), row.getValue());
         return hasPassed(row.getExpiresAtMillis(), nowMillis)
                 || hasPassed(hash.lastMillis(), nowMillis) && hash.fields(row.getFields()) == hash.expiring();
     }
@@ -35,7 +34,7 @@ public final class Expiry {
     }
 
     private static long dueMillis(long keyMillis, ValueType type, ByteString metadata) {
-        long fieldMillis = Summary.of(type, metadata).firstMillis();
+        long fieldMillis = HashSummary.of(type, metadata).firstMillis();
         return fieldMillis == 0 || hasPassed(keyMillis, fieldMillis) ? keyMillis : fieldMillis;
     }
 }

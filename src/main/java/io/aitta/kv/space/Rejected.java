@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
@@ -49,11 +49,11 @@ public final class Rejected extends Exception {
     }
 
     /** Returns this rejection, annotated with the part of the request that caused it. */
-    Rejected in(String part) {
+    public Rejected in(String part) {
         return new Rejected(reason, part + ": " + getMessage());
     }
 
-    Outcome outcome() {
+    public Outcome outcome() {
         return outcome(reason, getMessage());
     }
 
@@ -61,7 +61,7 @@ public final class Rejected extends Exception {
      * The outcome of an operation that was not applied. A rejection changes nothing, so a write session never remembers
      * it.
      */
-    static Outcome outcome(ErrorReason reason, String message) {
+    public static Outcome outcome(ErrorReason reason, String message) {
         return Outcome.newBuilder()
                 .setRejected(RejectedOutcome.newBuilder().setReason(reason).setMessage(message))
                 .build();

@@ -1,6 +1,5 @@
-package io.aitta.kv;
+package io.aitta.kv.rows;
 
-import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import java.util.Optional;

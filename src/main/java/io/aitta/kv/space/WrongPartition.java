@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.kv.space;
 
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowLayout;
@@ -26,7 +26,7 @@ public final class WrongPartition extends RuntimeException {
         return rowKey;
     }
 
-    static String describe(SlotRange owned) {
+    public static String describe(SlotRange owned) {
         return "the table is being split, and the partition now owns the slots " + owned.first() + " to "
                 + owned.last();
     }

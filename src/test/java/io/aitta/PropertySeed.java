@@ -9,7 +9,7 @@ import net.jqwik.api.lifecycle.PropertyLifecycleContext;
 /**
  * Gives jqwik properties the seed {@link Tier#firstSeed}, as the simulations have, and adds the command that repeats a
  * failure. A property that checks the statistics of its inputs would fail for an unlucky seed, so it sets its own with
- * {@code @Property(seed = ...)}. {@code -Daitta.properties.seed=N} overrides both.
+ * {@code @Property(seed = ...)}. {@code -Daitta.properties.seed=N} overrides both. The nightly run doubles the tries.
  */
 public final class PropertySeed implements AroundPropertyHook {
     private static final String OVERRIDE = "aitta.properties.seed";
@@ -19,6 +19,7 @@ public final class PropertySeed implements AroundPropertyHook {
         String usual = context.attributes().seed().orElse(Integer.toString(Tier.firstSeed()));
         String seed = System.getProperty(OVERRIDE, usual);
         context.attributes().setSeed(seed);
+        context.attributes().tries().ifPresent(tries -> context.attributes().setTries(Tier.amount(tries, 2 * tries)));
         var result = property.execute();
         if (result.status() != PropertyExecutionResult.Status.FAILED) {
             return result;

@@ -48,6 +48,9 @@ public final class FakeScans {
 
     private final Map<Integer, TreeMap<ByteString, Value>> rows = new HashMap<>();
     private final Map<String, TreeMap<ByteString, Value>> rowsBySnapshot = new HashMap<>();
+    /** Each page sorts all keys, and hashing them again for each comparison would take most of a test's time. */
+    private final Map<ByteString, Integer> buckets = new HashMap<>();
+
     private int partitions = 16;
     private long last;
     /** The changes by log index. */
@@ -123,7 +126,7 @@ public final class FakeScans {
         int bytes = 0;
         boolean ordered = query.selection().ordered() || query.everything();
         var sorted = new TreeMap<ByteString, Value>(
-                Comparator.<ByteString>comparingInt(key -> ordered ? 0 : KeyHash.bucketOf(key.toByteArray()))
+                Comparator.<ByteString>comparingInt(key -> ordered ? 0 : bucketOf(key))
                         .thenComparing(ByteString.unsignedLexicographicalComparator()));
         sorted.putAll(rowsBySnapshot.get(snapshot));
         for (var entry : (query.after() == null ? sorted : sorted.tailMap(query.after(), false)).entrySet()) {
@@ -180,6 +183,10 @@ public final class FakeScans {
                 isFirst ? term : term + termsAfterFirstPage,
                 1_000,
                 SlotRange.ALL));
+    }
+
+    private int bucketOf(ByteString key) {
+        return buckets.computeIfAbsent(key, first -> KeyHash.bucketOf(key.toByteArray()));
     }
 
     private TreeMap<ByteString, Value> rows(int partition) {

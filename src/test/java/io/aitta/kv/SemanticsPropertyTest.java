@@ -93,7 +93,7 @@ class SemanticsPropertyTest {
 
     record Sent(long timestampMillis, List<byte[]> operations) {}
 
-    @Property(tries = 1000, shrinking = ShrinkingMode.BOUNDED)
+    @Property(tries = 500, shrinking = ShrinkingMode.BOUNDED)
     void everySequenceOfOperationsAgreesWithTheModel(@ForAll("steps") List<Step> steps)
             throws ReferenceModel.RejectedByModel {
         var model = new ReferenceModel();

@@ -3,6 +3,8 @@ package io.aitta.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Seeds;
+import io.aitta.Tier;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -13,9 +15,10 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Aborts scripts at each of their allocations in turn, from compiling to the reply. If Lua cannot handle one, this JVM
- * crashes, or exits with the message PANIC.
+ * crashes, or exits with the message PANIC. A seed chooses every fourth allocation, and the nightly run has four seeds.
  */
 class AbortSweepTest {
+    private static final int STRIDE = 4;
     private static final List<String> SCRIPTS = new String(
                     LuaLibrary.resource("/scripts/abort-sweep.txt"), StandardCharsets.UTF_8)
             .lines()
@@ -31,13 +34,13 @@ class AbortSweepTest {
 
     @Test
     void someScriptsSurviveTheMemoryLimitAtEveryAllocation() {
-        sweep(SCRIPTS.subList(0, 3), List.of(Limit.MEMORY));
+        sweep(SCRIPTS.subList(0, 3), List.of(Limit.MEMORY), 0, 1);
     }
 
     @Test
     @Tag("slow")
-    void allScriptsSurviveBothLimitsAtEveryAllocation() {
-        sweep(SCRIPTS, List.of(Limit.values()));
+    void allScriptsSurviveBothLimitsAtAnyAllocation() {
+        Seeds.each(Tier.amount(1, STRIDE), seed -> sweep(SCRIPTS, List.of(Limit.values()), (int) (seed % STRIDE), STRIDE));
     }
 
     /** The watchdog can also fire between allocations, such as at a call or return that has no values. */
@@ -61,30 +64,31 @@ class AbortSweepTest {
         }
     }
 
-    private static void sweep(List<String> lines, List<Limit> limits) {
+    private static void sweep(List<String> lines, List<Limit> limits, int first, int stride) {
         int points = 0;
         for (String line : lines) {
             String[] scriptAndReply = line.split(" ==> ");
             for (var limit : limits) {
                 // A source of its own, so that no pooled engine has compiled it.
-                points += sweep(scriptAndReply[0] + " -- " + limits + limit, scriptAndReply[1], limit);
+                String script = scriptAndReply[0] + " -- " + limits + limit + first;
+                points += sweep(script, scriptAndReply[1], limit, first, stride);
             }
         }
         System.out.printf("%d scripts were aborted at %d points without a crash%n", lines.size(), points);
     }
 
     /** Returns the number of aborts. */
-    private static int sweep(String script, String expected, Limit limit) {
+    private static int sweep(String script, String expected, Limit limit, int first, int stride) {
         var original = Limits.injectedFailure;
         try {
-            for (int point = 0; ; point++) {
+            for (int point = first; ; point += stride) {
                 var fault = new Fault(limit, point);
                 Limits.injectedFailure = fault;
                 String reply = Primary.eval(script);
                 if (fault.allocationsLeft >= 0) {
                     assertThat(reply).as(script).contains(expected);
-                    assertThat(point).as(script).isPositive();
-                    return point;
+                    assertThat(point).as(script).isGreaterThan(first);
+                    return point / stride;
                 }
                 assertThat(reply)
                         .as("%s at allocation %d", script, point)

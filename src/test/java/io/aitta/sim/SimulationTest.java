@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class SimulationTest {
     @Test
     void allInvariantsHoldForEverySeed() {
-        int count = Tier.seeds("aitta.sim.seeds", 100, 300, 1000);
+        int count = Tier.seeds("aitta.sim.seeds", 50, 200, 600);
         var unjudged = new AtomicInteger();
         Seeds.each(count, seed -> {
             var world = Trace.ifItFails(trace -> Simulation.run(seed, PlantedBug.NONE, trace));

@@ -49,7 +49,7 @@ class GrpcFuzzTest {
         open.close();
     }
 
-    @Property(tries = 2_000, shrinking = ShrinkingMode.OFF, seed = "1")
+    @Property(tries = 1_000, shrinking = ShrinkingMode.OFF, seed = "1")
     void anyMessageGetsAResponseAndARejectedOneChangesNothing(
             @ForAll("methods") MethodDescriptor method, @ForAll long seed) {
         expectResponse(
@@ -57,7 +57,7 @@ class GrpcFuzzTest {
                 RandomMessages.of(method.getInputType(), new Random(seed)).toByteArray());
     }
 
-    @Property(tries = 2_000, shrinking = ShrinkingMode.OFF, seed = "1")
+    @Property(tries = 1_000, shrinking = ShrinkingMode.OFF, seed = "1")
     void anyMutationOfAMessageGetsAResponseAndARejectedOneChangesNothing(
             @ForAll("methods") MethodDescriptor method, @ForAll long seed) {
         var random = new Random(seed);

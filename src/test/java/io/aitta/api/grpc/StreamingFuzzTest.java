@@ -82,7 +82,7 @@ class StreamingFuzzTest {
 
     // ---- one request, a stream of responses
 
-    @Property(tries = 400, shrinking = ShrinkingMode.OFF, seed = "1")
+    @Property(tries = 200, shrinking = ShrinkingMode.OFF, seed = "1")
     void anyRequestForAStreamIsServedOrRejected(
             @ForAll("streaming") MethodDescriptor method, @ForAll long seed, @ForAll boolean corrupt) {
         var random = new Random(seed);
@@ -136,7 +136,7 @@ class StreamingFuzzTest {
 
     // ---- streaming sessions
 
-    @Property(tries = 500, shrinking = ShrinkingMode.OFF, seed = "1")
+    @Property(tries = 250, shrinking = ShrinkingMode.OFF, seed = "1")
     void anyCallOfASessionGetsAResponseWithItsId(@ForAll long seed) throws InvalidProtocolBufferException {
         var call = call(new Random(seed), 7);
         // A larger message closes the whole session, with a reason.
@@ -176,7 +176,7 @@ class StreamingFuzzTest {
                 });
     }
 
-    @Property(tries = 400, shrinking = ShrinkingMode.OFF, seed = "1")
+    @Property(tries = 200, shrinking = ShrinkingMode.OFF, seed = "1")
     void aSessionMessageGetsOneResponsePerCallOrClosesTheSessionIfMalformed(@ForAll long seed)
             throws InvalidProtocolBufferException {
         var random = new Random(seed);
@@ -240,7 +240,7 @@ class StreamingFuzzTest {
 
     // ---- frames
 
-    @Property(tries = 500, shrinking = ShrinkingMode.OFF, seed = "1")
+    @Property(tries = 250, shrinking = ShrinkingMode.OFF, seed = "1")
     void framesAreDecodedCorrectlyWhereverTheyAreSplit(@ForAll long seed, @ForAll boolean corrupt) throws Exception {
         var random = new Random(seed);
         var messages = new ArrayList<byte[]>();

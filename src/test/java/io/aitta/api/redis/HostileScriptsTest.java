@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Each attack ends with an error for its client, and the node keeps serving. */
+/** Each attack ends with an error for its client, and the node keeps serving. See also {@link ScriptTimeLimitTest}. */
 @Tag("slow")
 class HostileScriptsTest extends RedisNodeFixture {
     @ParameterizedTest
@@ -16,13 +16,6 @@ class HostileScriptsTest extends RedisNodeFixture {
             quoteCharacter = '`',
             textBlock =
                     """
-            time   | while true do pcall(function() while true do end end) end
-            time   | local function spin() while true do end end xpcall(spin, spin)
-            time   | while true do coroutine.resume(coroutine.create(function() while true do end end)) end
-            time   | return ('a'):rep(99):find(('a*'):rep(50) .. 'b')
-            time   | local s, t = ('0'):rep(4e6), {} for i = 1, 7000 do t[i] = s end return math.max(unpack(t))
-            time   | local s, t = ('\\0'):rep(1e6), {} for i = 1, 7000 do t[i] = s end table.sort(t)
-            time   | loadstring('local a return a' .. (' or a'):rep(2e5))
             memory | local s = 'x' while true do pcall(function() s = s .. s end) end
             memory | pcall(string.rep, ('x'):rep(1e4), 1e9)
             memory | local s, t = ('x'):rep(1e6), {} for i = 1, 9999 do t[i] = s end return table.concat(t)
@@ -77,21 +70,11 @@ class HostileScriptsTest extends RedisNodeFixture {
     }
 
     @Test
-    void theScriptsOfATransactionShareOneTimeLimit() {
-        int scripts = 1000;
-        client.call("MULTI");
-        client.call("SET", "k", "1");
-        for (int i = 0; i < scripts; i++) {
-            client.call("EVAL", "for i = 1, 1e7 do end", "1", "k");
-        }
-        assertThat(client.call("EXEC")).asString().startsWith("-ERR the request exceeded the time limit");
-        assertThat(client.call("GET", "k")).isNull();
+    void aPipelineOfSlowScriptsStarvesNeitherOtherClientsNorItsOwnLastCommand() {
+        assertNobodyStarves(client, connect(), 32, "for i = 1, 1e7 do end error()");
     }
 
-    @ParameterizedTest
-    @CsvSource({"3, while true do end", "32, 'for i = 1, 1e7 do end error()'"})
-    void aPipelineOfSlowScriptsStarvesNeitherOtherClientsNorItsOwnLastCommand(int scripts, String source) {
-        var other = connect();
+    static void assertNobodyStarves(RespClient client, RespClient other, int scripts, String source) {
         var sha = client.call("SCRIPT", "LOAD", source);
         client.write("PING\r\n" + ("EVALSHA " + sha + " 0\r\n").repeat(scripts) + "SET k last\r\n");
         client.reply();
@@ -99,7 +82,6 @@ class HostileScriptsTest extends RedisNodeFixture {
         for (int i = 0; i < scripts; i++) {
             assertThat(client.reply()).asString().startsWith("-").doesNotContain("deadline");
         }
-        // Three endless scripts take longer than the deadline of one command.
         assertThat(client.reply()).hasToString("OK");
     }
 

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -35,6 +36,7 @@ class LimitsDifferentialTest {
     private static final int VALUE = 512 << 10;
     private static final List<String> KEYS = List.of("before", "after", "k", "k0", "k1", "k2", "copy");
 
+    private static final Set<String> READS = Set.of("lcs", "mget", "xread", "lrange", "sort", "hvals", "xrange");
     /** Ignores errors, as a script must not be able to do with a limit. */
     private static final String SCRIPT = "redis.call('del', 'before') local reply = redis.pcall(unpack(ARGV))"
             + " redis.call('set', 'after', 1) return reply";
@@ -129,9 +131,7 @@ class LimitsDifferentialTest {
     @ParameterizedTest
     @MethodSource("cases")
     void aRequestMatchesRedisOrHasNoEffect(Case test) {
-        for (Form form : Form.values()) {
-            check(test, form);
-        }
+        check(test, Form.values());
     }
 
     @ParameterizedTest
@@ -226,28 +226,44 @@ class LimitsDifferentialTest {
         assertThat(node.call("EXISTS", "k0", "k1", "k2")).isEqualTo(0L);
     }
 
-    private static void check(Case test, Form form) {
+    private static void check(Case test, Form... forms) {
         for (int size : test.sizes()) {
-            for (String line :
-                    concat(List.of("flushdb", "set before 1"), test.setUp().apply(size))) {
-                assertThat(differences(send(node, Form.ALONE, line), send(redis, Form.ALONE, line)))
-                        .isEmpty();
-            }
-            String command = test.command().apply(size);
-            String what = test + " of " + size + ", " + form;
-            var reply = send(node, form, command);
-            boolean isRejected = reply instanceof String error && error.startsWith("-");
-            if (!isRejected || size == test.sizes()[0]) {
-                assertThat(differences(reply, send(redis, form, command)))
-                        .as("the reply to " + what)
-                        .isEmpty();
-            }
-            for (String key : KEYS) {
-                assertThat(differences(content(node, key), content(redis, key)))
-                        .as(key + " after " + what)
-                        .isEmpty();
+            boolean isSetUp = false;
+            for (Form form : forms) {
+                if (!isSetUp) {
+                    sendToBoth(concat(List.of("flushdb"), test.setUp().apply(size)));
+                }
+                sendToBoth(List.of("set before 1", "del after"));
+                isSetUp = !checkAndTellIfWritten(test, size, form);
             }
         }
+    }
+
+    private static void sendToBoth(List<String> lines) {
+        for (String line : lines) {
+            assertThat(differences(send(node, Form.ALONE, line), send(redis, Form.ALONE, line)))
+                    .isEmpty();
+        }
+    }
+
+    /** Returns whether the command may have changed the keys of its set-up, which has megabytes. */
+    private static boolean checkAndTellIfWritten(Case test, int size, Form form) {
+        String command = test.command().apply(size);
+        String what = test + " of " + size + ", " + form;
+        var reply = send(node, form, command);
+        boolean isRejected = reply instanceof String error && error.startsWith("-");
+        boolean runsInRedis = !isRejected || size == test.sizes()[0];
+        if (runsInRedis) {
+            assertThat(differences(reply, send(redis, form, command)))
+                    .as("the reply to " + what)
+                    .isEmpty();
+        }
+        for (String key : KEYS) {
+            assertThat(differences(content(node, key), content(redis, key)))
+                    .as(key + " after " + what)
+                    .isEmpty();
+        }
+        return runsInRedis && !READS.contains(command.substring(0, command.indexOf(' ')));
     }
 
     private static Object send(RespClient to, Form form, String line) {

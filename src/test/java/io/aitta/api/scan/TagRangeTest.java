@@ -220,7 +220,7 @@ class TagRangeTest {
      * after the snapshot keeps what its last writer did. The other keys in the range are all removed, or only some of
      * them if the removal fails. No other key changes.
      */
-    @Property(tries = 300)
+    @Property(tries = 150)
     void onlyKeysOfTheSnapshotAreRemovedDespiteConcurrentWritesAndFailures(@ForAll long seed) {
         var run = new TagRangeTest();
         var random = new Random(seed);

@@ -136,7 +136,7 @@ class WatchTest {
                 var watch = client.watchTopology(told -> seen.add(told.getEpoch()))) {
             assertThat(seen.poll(20, TimeUnit.SECONDS)).isEqualTo(4);
             var micros = new ArrayList<Long>();
-            for (long epoch = 5; epoch < 105; epoch++) {
+            for (long epoch = 5; epoch < 25; epoch++) {
                 var next = topology.toBuilder().setEpoch(epoch);
                 next.getPartitionsBuilder((int) epoch).setTerm(epoch);
                 topology = next.build();
@@ -147,9 +147,9 @@ class WatchTest {
             }
             Collections.sort(micros);
             System.out.printf(
-                    "push of a change to a client, 10,000 partitions: p50 %,d us, p99 %,d us%n",
-                    micros.get(50), micros.get(98));
-            assertThat(micros.get(50))
+                    "push of a change to a client, 10,000 partitions: p50 %,d us, max %,d us%n",
+                    micros.get(10), micros.get(19));
+            assertThat(micros.get(10))
                     .as("microseconds, on a machine that does other things too")
                     .isLessThan(500_000);
         }

@@ -627,7 +627,7 @@ class ReplicaTest {
         becomes(lapsed());
         read(ReadLevel.STRONG);
         log.fishForMessage(
-                Duration.ofSeconds(5),
+                Duration.ofSeconds(30),
                 message -> message instanceof ReplicaLog.Decide decide && decide.input() instanceof Input.ConfirmLease
                         ? org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes.complete()
                         : org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes.continueAndIgnore());
@@ -788,7 +788,13 @@ class ReplicaTest {
     }
 
     private ReplicaLog.Propose propose() {
-        return log.expectMessageClass(ReplicaLog.Propose.class);
+        var message = log.receiveMessage();
+        // A read that waits for the lease asks again every 20 ms, so a slow machine leaves such requests behind.
+        while (message.equals(new ReplicaLog.Decide(new Input.ConfirmLease()))) {
+            message = log.receiveMessage();
+        }
+        assertThat(message).isInstanceOf(ReplicaLog.Propose.class);
+        return (ReplicaLog.Propose) message;
     }
 
     private List<String> proposed() {

@@ -3,6 +3,8 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Seeds;
+import io.aitta.Tier;
 import io.aitta.common.NodeId;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
@@ -134,14 +136,17 @@ class CorruptRecordsTest {
     }
 
     /** Runs a check with each bit of a record flipped in turn. */
-    private void withEachBitOf(String name, Check check) throws IOException {
+    /** A seed flips one bit of each byte in turn, and eight consecutive seeds flip all. */
+    private void withFlippedBitsOf(String name, Check check) {
         long location = locations.get(name);
-        for (int bit = Location.offset(location) * 8; bit < Location.end(location) * 8; bit++) {
-            var flipped = whole.clone();
-            flipped[bit / 8] ^= (byte) (1 << bit % 8);
-            use(flipped);
-            check.run();
-        }
+        Seeds.each(Tier.amount(2, 8), seed -> {
+            for (int at = Location.offset(location); at < Location.end(location); at++) {
+                var flipped = whole.clone();
+                flipped[at] ^= (byte) (1 << (at + seed) % 8);
+                use(flipped);
+                check.run();
+            }
+        });
     }
 
     private interface Check {
@@ -170,14 +175,14 @@ class CorruptRecordsTest {
 
     @Test
     void corruptGarbageAndDeletionsLoseNothing() throws IOException {
-        withEachBitOf("purged", () -> assertContinues(0, 0, "no longer used"));
-        withEachBitOf("deletion", () -> assertContinues(0, 0, "deletion record"));
+        withFlippedBitsOf("purged", () -> assertContinues(0, 0, "no longer used"));
+        withFlippedBitsOf("deletion", () -> assertContinues(0, 0, "deletion record"));
     }
 
     @Test
     void aCorruptRowCoveredByTheCheckpointIsDiscardedWithTheHistoryBeforeIt() throws IOException {
-        withEachBitOf("vote", () -> assertContinues(0, 0, "Row 2 of the binlog a is corrupt"));
-        withEachBitOf("applied", () -> assertContinues(2, 2, "Row 3 of the binlog a is corrupt"));
+        withFlippedBitsOf("vote", () -> assertContinues(0, 0, "Row 2 of the binlog a is corrupt"));
+        withFlippedBitsOf("applied", () -> assertContinues(2, 2, "Row 3 of the binlog a is corrupt"));
         assertContinues(2, 2, "no longer used");
     }
 
@@ -209,7 +214,7 @@ class CorruptRecordsTest {
     @Test
     void aRecordThatIsNeededIsNeverDiscarded() throws IOException {
         for (String name : List.of("unapplied", "flush", "checkpoint", "newer")) {
-            withEachBitOf(name, () -> {
+            withFlippedBitsOf(name, () -> {
                 byte[] before = Files.readAllBytes(segment);
                 assertThatThrownBy(() -> open().close())
                         .as(name)

@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
+import io.aitta.Tier;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.nio.file.Path;
@@ -28,7 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("slow")
 class JournalPowerCutTest {
     private static final int REPLICAS = 6;
-    private static final int CUTS = Integer.getInteger("aitta.journal.cuts", 12);
+    private static final int CUTS = Integer.getInteger("aitta.journal.cuts", Tier.amount(5, 12));
 
     @TempDir
     Path directory;

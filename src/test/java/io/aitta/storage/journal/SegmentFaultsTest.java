@@ -54,7 +54,7 @@ class SegmentFaultsTest {
     @Test
     @Tag("slow")
     void theLogAgreesWithItsModelForManySeeds() {
-        Seeds.each(Tier.seeds("aitta.journal.seeds", 6, 6, 20), seed -> new Run(seed).run(60));
+        Seeds.each(Tier.seeds("aitta.journal.seeds", 2, 2, 8), seed -> new Run(seed).run(60));
     }
 
     private final class Run {

@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.LiveHeap;
+import io.aitta.Tier;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -13,13 +14,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A gigabyte of small entries needs little memory, is recovered in seconds, and can be read anywhere. */
+/** A large log of small entries needs little memory, is recovered in seconds, and can be read anywhere. */
 @Tag("slow")
 class SegmentScaleTest {
     private static final int SEGMENT_BYTES = 16 << 20;
     private static final int REPLICAS = 16;
     private static final int PAYLOAD_BYTES = Integer.getInteger("aitta.journal.payload", 160);
-    private static final long BYTES = (long) Integer.getInteger("aitta.journal.gibibytes", 1) << 30;
+    private static final long BYTES =
+            (long) Integer.getInteger("aitta.journal.mebibytes", Tier.amount(384, 1024)) << 20;
 
     @TempDir
     Path directory;
@@ -53,7 +55,7 @@ class SegmentScaleTest {
             assertThat(heap)
                     .as("only the newest segments take heap for each row")
                     .isLessThan(8 << 20);
-            assertThat(cpuSeconds).isLessThan(10.0 * (BYTES >> 30));
+            assertThat(cpuSeconds).isLessThan(10.0 * BYTES / (1 << 30));
         }
     }
 

@@ -2,6 +2,8 @@ package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
+import io.aitta.Tier;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
@@ -102,9 +104,13 @@ class TornWriteTest {
     @EnumSource
     void noFlippedBitDropsTheLastWrite(Data data) throws IOException {
         write(300, data.of(1100));
-        for (int bit = start * 8; bit < end * 8; bit++) {
-            assertThat(recoverWithFlipped(bit)).as("bit %d", bit).isIn(-1, 2);
-        }
+        // A seed flips one bit of each byte, and eight consecutive seeds flip all.
+        Seeds.each(Tier.amount(2, 8), seed -> {
+            for (int at = start; at < end; at++) {
+                int bit = at * 8 + (int) ((at + seed) % 8);
+                assertThat(recoverWithFlipped(bit)).as("bit %d", bit).isIn(-1, 2);
+            }
+        });
     }
 
     @Test

@@ -86,7 +86,7 @@ class ApplyPropertyTest {
         }
     }
 
-    @Property(tries = 60, shrinking = ShrinkingMode.BOUNDED)
+    @Property(tries = 30, shrinking = ShrinkingMode.BOUNDED)
     void everyReplicaReachesTheSameState(
             @ForAll("entries") List<Entry> entries,
             @ForAll @IntRange(max = 30) int snapshotAt,
@@ -98,7 +98,7 @@ class ApplyPropertyTest {
         assertThat(readAll(steady, model.now)).isEqualTo(model.readable());
     }
 
-    @Property(tries = 100, shrinking = ShrinkingMode.BOUNDED)
+    @Property(tries = 50, shrinking = ShrinkingMode.BOUNDED)
     void replicasAndTheChangeFeedReachTheSameStateForEveryKindOfOperation(
             @ForAll("entriesOfAllKinds") List<Entry> entries,
             @ForAll @IntRange(max = 30) int snapshotAt,

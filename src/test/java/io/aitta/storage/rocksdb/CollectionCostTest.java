@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Tier;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Evaluator;
@@ -29,7 +30,7 @@ import org.rocksdb.RocksDBException;
  */
 @Tag("slow")
 class CollectionCostTest {
-    private static final int ROUNDS = Integer.getInteger("aitta.cost.rounds", 2_000);
+    private static final int ROUNDS = Integer.getInteger("aitta.cost.rounds", Tier.amount(800, 2_000));
     private static final int ELEMENTS = Integer.getInteger("aitta.cost.elements", 10_000);
 
     /** The rows, live or deleted, that iterators may step over for a command or a round of a queue. */

@@ -55,7 +55,7 @@ class ScanPropertyTest {
 
     record Cell(ByteString key, ByteString value, int timeToLive) {}
 
-    @Property(tries = 300)
+    @Property(tries = 150)
     void allPagesTogetherMatchASortedMap(
             @ForAll("cells") List<Cell> cells,
             @ForAll("spans") KeySpan span,

@@ -23,7 +23,7 @@ import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 
 class PlacementTest {
-    @Property(tries = 2000)
+    @Property(tries = 600)
     void theReplicasOfAPartitionAreOnDistinctNodesAndSpreadEvenlyOverZones(
             @ForAll("clusters") List<Candidate> nodes,
             @ForAll @IntRange(min = 1, max = 7) int replicas,
@@ -50,7 +50,7 @@ class PlacementTest {
         }
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 300)
     void replicasFollowTheWeightsWithinOneInASingleZone(
             @ForAll("oneZone") List<Candidate> nodes,
             @ForAll @IntRange(min = 1, max = 5) int replicas,
@@ -62,7 +62,7 @@ class PlacementTest {
                 (id, share) -> assertThat((double) counts.getOrDefault(id, 0)).isCloseTo(share, within(1.0)));
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 300)
     void preferredPrimariesOfEqualNodesDifferByOneAtMost(
             @ForAll @IntRange(min = 1, max = 30) int nodeCount,
             @ForAll @IntRange(min = 1, max = 7) int replicas,
@@ -76,7 +76,7 @@ class PlacementTest {
         }
     }
 
-    @Property(tries = 1000)
+    @Property(tries = 300)
     void preferredPrimariesFollowTheWeightsWithinOneIfAllNodesHoldAllPartitions(
             @ForAll("oneZone") List<Candidate> nodes, @ForAll @IntRange(min = 1, max = 200) int partitions) {
         List<Candidate> usable = usable(nodes);

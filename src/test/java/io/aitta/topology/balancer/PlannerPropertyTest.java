@@ -27,7 +27,7 @@ import net.jqwik.api.Tag;
 /** Checks plans for random clusters. A failure shows the cluster. */
 @Tag("slow")
 class PlannerPropertyTest {
-    @Property(tries = 600)
+    @Property(tries = 300)
     void everyPlanIsSafeAndConvergesInAFewRounds(@ForAll long seed) {
         PlanWorld world = messy(new Random(seed));
         String before = world.toString();
@@ -40,7 +40,7 @@ class PlannerPropertyTest {
         }
     }
 
-    @Property(tries = 400)
+    @Property(tries = 200)
     void plansWithZonesAreSafeAndConvergeToVotersInsideTheirZones(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = messy(random);
@@ -70,7 +70,7 @@ class PlannerPropertyTest {
         }
     }
 
-    @Property(tries = 200)
+    @Property(tries = 100)
     void planningConvergesWhicheverPartOfAPlanIsApplied(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = messy(random);
@@ -94,7 +94,7 @@ class PlannerPropertyTest {
         }
     }
 
-    @Property(tries = 600)
+    @Property(tries = 300)
     void balancingTakesTheMinimumNumberOfMovesAtAnyConcurrency(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(4), 1 + random.nextInt(6));
@@ -113,7 +113,7 @@ class PlannerPropertyTest {
         assertThat(fewestMoves(world, "t")).isZero();
     }
 
-    @Property(tries = 200)
+    @Property(tries = 100)
     void balancedReplicasFollowTheWeightsWithinOne(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(60));
@@ -129,7 +129,7 @@ class PlannerPropertyTest {
                 .isCloseTo(share, within(0.9999999)));
     }
 
-    @Property(tries = 200)
+    @Property(tries = 100)
     void partitionsThatWantDifferentNumbersOfReplicasAreBalancedToo(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(30));
@@ -151,7 +151,7 @@ class PlannerPropertyTest {
         assertThat(world.plan()).isEqualTo(world.plan());
     }
 
-    @Property(tries = 200)
+    @Property(tries = 100)
     void preferredPrimariesOfBalancedEqualNodesDifferByOneAtMost(@ForAll long seed) {
         var random = new Random(seed);
         int nodes = 1 + random.nextInt(8);

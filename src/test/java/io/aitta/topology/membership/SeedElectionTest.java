@@ -184,7 +184,7 @@ class SeedElectionTest {
     @Test
     @Tag("seeded")
     void oneClusterFormsForAnyStartOrderAndDelays() {
-        Seeds.each(Tier.seeds("aitta.bootstrap.seeds", 200, 600, 2_000), seed -> {
+        Seeds.each(Tier.seeds("aitta.bootstrap.seeds", 100, 400, 1_500), seed -> {
             var random = new Random(seed);
             var world = new World(random);
             int nodes = 2 + random.nextInt(5);

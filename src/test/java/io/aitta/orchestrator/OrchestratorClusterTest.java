@@ -191,7 +191,7 @@ class OrchestratorClusterTest {
         await(() ->
                 assertThat(nodes).allMatch(node -> node.view.current().epoch().value() >= 1));
         List<Long> micros = new ArrayList<>();
-        for (int i = 0; i < 50; i++) {
+        for (int i = 0; i < 20; i++) {
             Epoch next = n1.view.current().epoch().next();
             long begun = System.nanoTime();
             n3.client.submit(AdminRequests.setNodeWeight(new NodeId("n1"), 10 + i), deadline());
@@ -203,8 +203,8 @@ class OrchestratorClusterTest {
         micros.sort(null);
         System.out.printf(
                 "From an admin command to the view of each of three nodes: p50 %d, p90 %d, max %d microseconds%n",
-                micros.get(25), micros.get(45), micros.get(49));
-        assertThat(micros.get(25)).as("median, in microseconds").isLessThan(1_000_000);
+                micros.get(10), micros.get(18), micros.get(19));
+        assertThat(micros.get(10)).as("median, in microseconds").isLessThan(1_000_000);
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Seeds;
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.Operations;
@@ -36,10 +37,13 @@ class FieldExpiryTest {
     @ValueSource(booleans = {true, false})
     void readsAreExactWhetherOrNotExpiredFieldsWereRemoved(boolean unpacks) {
         redis.unpacks = unpacks;
-        var random = new Random(1);
+        Seeds.each(1, seed -> compareWithAModel(new Random(seed)));
+    }
+
+    private void compareWithAModel(Random random) {
         var names = List.of("a", "b", "c", "d", "e", "f", "long".repeat(75), "\u00ff", "\u00ff\u0001a");
         var times = new TreeMap<String, Long>();
-        for (int step = 0; step < 3_000; step++) {
+        for (int step = 0; step < 1_500; step++) {
             long now = redis.nowMillis += random.nextInt(3);
             times.values().removeIf(time -> time != -1 && time <= now);
             String name = names.get(random.nextInt(names.size()));

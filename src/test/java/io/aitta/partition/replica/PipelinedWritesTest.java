@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Tier;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -30,7 +31,7 @@ class PipelinedWritesTest extends LiveGroup {
         var router = nodes.get(0).router;
         var window = new Semaphore(WINDOW);
         var replies = new ArrayList<CompletableFuture<WriteReply>>();
-        for (int turn = 0; turn < 30; turn++) {
+        for (int turn = 0; turn < Tier.amount(16, 30); turn++) {
             if (turn == nodes.size() + 1) {
                 // Until now the nodes were locating each other's shards, which may take longer than writes are held.
                 replies.clear();

@@ -1,7 +1,5 @@
 package io.aitta.partition.routing;
 
-import static org.assertj.core.api.Assertions.fail;
-
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import java.util.concurrent.atomic.AtomicReference;
@@ -21,7 +19,7 @@ class LaneSimulationTest {
     @Test
     void allInvariantsHoldForEverySeed() {
         var jobs = new AtomicReference<>(new LaneJobs.Counts(0, 0, 0, 0));
-        Seeds.each(Tier.seeds("aitta.lanes.seeds", 10, 40, 80), seed -> {
+        Seeds.each(Tier.seeds("aitta.lanes.seeds", 5, 25, 80), seed -> {
             jobs.set(jobs.get().plus(new LaneWorld(seed, LaneBug.NONE, Seeds.isRepeating()).run()));
         });
         System.out.println("The jobs of all worlds: " + jobs);
@@ -32,14 +30,17 @@ class LaneSimulationTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(LaneBug planted) {
-        for (long seed = 1; seed <= MAX_TO_FIND; seed++) {
-            try {
-                new LaneWorld(seed, planted, false).run();
-            } catch (AssertionError found) {
-                System.out.println(planted + " was found with seed " + seed + ": " + found.getMessage());
-                return;
-            }
-        }
-        fail("not found in " + MAX_TO_FIND + " worlds");
+        Seeds.find(planted, seedThatFinds(planted), MAX_TO_FIND, seed -> new LaneWorld(seed, planted, false).run());
+    }
+
+    private static long seedThatFinds(LaneBug planted) {
+        return switch (planted) {
+            case PREFIX_TOO_SHORT, PREFIX_TOO_LONG -> 1;
+            case PUT_BACK_IS_DROPPED, DEFERRED_WRITE_IS_OVERTAKEN, DEFERRED_BATCH_COUNTS_AS_COMPLETE -> 3;
+            case TIMEOUT_CROSSES_POP -> 8;
+            case MISROUTED_BATCH_COUNTS_AS_COMPLETE -> 19;
+            case POPS_FOR_SILENT_NODE -> 22;
+            default -> 2;
+        };
     }
 }

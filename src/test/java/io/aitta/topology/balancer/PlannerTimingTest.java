@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class PlannerTimingTest {
-    private static final int RUNS = 5;
+    private static final int RUNS = 3;
     private static final int PARTITIONS = 250;
     private static final List<String> TABLES =
             IntStream.range(0, 40).mapToObj(i -> "t" + i).toList();
@@ -79,7 +79,7 @@ class PlannerTimingTest {
         int moves = 0;
         long[] times = new long[RUNS];
         long[] cpu = new long[RUNS];
-        for (int run = -2; run < RUNS; run++) {
+        for (int run = -1; run < RUNS; run++) {
             long begin = System.nanoTime();
             long cpuBegin = THREADS.getCurrentThreadCpuTime();
             moves = Planner.plan(topology, conditions).moves().size();

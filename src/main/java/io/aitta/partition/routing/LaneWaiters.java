@@ -1,6 +1,8 @@
 package io.aitta.partition.routing;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
+import io.aitta.kv.WriteDelay;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -9,11 +11,11 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.Waiting;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The blocking commands, or <em>waiters</em>, that a {@link Lane} has sent to its primary.
@@ -38,6 +40,7 @@ final class LaneWaiters {
      */
     private final ByteString id;
 
+    /** By id. Invariant: exactly the waiters whose {@link QueuedWait#home} is this object. */
     private final Map<Integer, QueuedWait> waiters = new LinkedHashMap<>();
 
     /**
@@ -60,19 +63,21 @@ final class LaneWaiters {
     private boolean isAcknowledging;
     private boolean isPolling;
 
-    LaneWaiters(Lane lane, TableLanes table) {
+    /** @param aborted the waiters of the lane that this lane replaces, whose mailbox it takes over; null if none */
+    LaneWaiters(Lane lane, TableLanes table, @Nullable LaneWaiters aborted) {
         this.lane = lane;
         this.table = table;
-        this.id = table.node.newId();
+        this.id = aborted == null ? table.node.newId() : aborted.id;
+        if (aborted != null) {
+            lastId = aborted.lastId;
+            deliveredBelow = aborted.deliveredBelow;
+            acknowledgedBelow = aborted.acknowledgedBelow;
+        }
     }
 
     /** The fields that every registration, cancellation and poll of this lane has. */
     Wait.Builder identity() {
         return Wait.newBuilder().setLane(id).setNode(table.node.self.value()).setDeliveredBelow(deliveredBelow);
-    }
-
-    Collection<QueuedWait> all() {
-        return waiters.values();
     }
 
     /** Gives a waiter an id and ties it to this lane, unless it is tied already. Called before the waiter is sent. */
@@ -86,20 +91,37 @@ final class LaneWaiters {
             waiter.home = this;
             waiters.put(lastId, waiter);
         }
+        Invariant.check(waiter.home == this, "a waiter is sent by one lane while another lane's primary may have it");
     }
 
     /** Reverses {@link #bind}. Called when the primary is known not to have the waiter. */
     void release(QueuedWait waiter) {
+        Invariant.check(waiter.home == this, "a lane releases a waiter that it does not have");
         waiter.home = null;
         waiter.epoch = 0;
         waiters.remove(waiter.id);
+    }
+
+    /**
+     * After an attempt that has had no effect, unbinds a waiter that was never registered. Its deadline then applies
+     * again, and it may follow a split to another lane.
+     */
+    void releaseIfNew(QueuedWait waiter) {
+        if (waiter.isBound() && waiter.epoch == 0 && !waiter.isComplete) {
+            release(waiter);
+        }
     }
 
     /** Queues a waiter to be sent again. Does nothing if it is already in the queue or in a batch. */
     void requeue(QueuedWait waiter) {
         if (waiter.isWaiting()) {
             waiter.onRequeued();
-            lane.add(waiter);
+            if (waiter.mustCancel()) {
+                lane.add(waiter);
+            } else {
+                lane.requeue(waiter, WriteDelay.WAITER_DROPPED);
+                lane.sendSoon();
+            }
         }
     }
 
@@ -126,7 +148,9 @@ final class LaneWaiters {
     }
 
     void sweep(long nowNanos) {
-        waiters.values().stream().filter(QueuedWait::isWaiting).forEach(waiter -> lane.expire(waiter, nowNanos));
+        waiters.values().stream()
+                .filter(QueuedWait::isWaiting)
+                .forEach(waiter -> lane.deadlines.expire(waiter, nowNanos));
         if (acknowledgedBelow < deliveredBelow && !isAcknowledging) {
             acknowledge(deliveredBelow, nowNanos);
         }
@@ -149,7 +173,7 @@ final class LaneWaiters {
                 false,
                 WritePolicy.KEEP_TRYING,
                 0,
-                response -> table.change(() -> {
+                response -> table.change(lane, () -> {
                     isAcknowledging = false;
                     if (response.reply() instanceof WriteReply.Done) {
                         acknowledgedBelow = Math.max(acknowledgedBelow, below);
@@ -167,8 +191,8 @@ final class LaneWaiters {
                     .toByteArray();
             var attempt = new Lanes.Attempt(
                     lane.partition, null, false, List.of(poll), table.node.clock.nanos() + POLL_NANOS);
-            table.later(() ->
-                    table.node.sender.send(attempt, replies -> table.change(() -> onPollResponse(replies.get(0)))));
+            table.later(() -> table.node.sender.send(
+                    attempt, replies -> table.change(lane, () -> onPollResponse(replies.get(0)))));
         }
     }
 
@@ -205,6 +229,31 @@ final class LaneWaiters {
     void end(QueuedWait waiter, WriteReply reply) {
         release(waiter);
         waiter.end(reply, table);
-        lane.complete(waiter, reply);
+        lane.open.complete(waiter, reply);
+    }
+
+    void endAll(WriteReply reply) {
+        List.copyOf(waiters.values()).forEach(waiter -> end(waiter, reply));
+    }
+
+    /**
+     * Ends all waiters of a lane that is aborted, and lets its replacement cancel them. Otherwise the primary would pop
+     * elements for them that nobody receives. A waiter is handed over only once, in case it is what breaks its lanes.
+     */
+    void handOverTo(LaneWaiters fresh, WriteReply.Unknown reply) {
+        for (var waiter : waiters.values()) {
+            waiter.home = null;
+            waiter.end(reply, table);
+            if (!waiter.isOrphan) {
+                fresh.adopt(waiter.orphan());
+            }
+        }
+        waiters.clear();
+    }
+
+    private void adopt(QueuedWait orphan) {
+        orphan.home = this;
+        waiters.put(orphan.id, orphan);
+        lane.add(orphan);
     }
 }

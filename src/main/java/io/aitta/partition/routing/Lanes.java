@@ -71,17 +71,27 @@ final class Lanes {
     /** Schedules a call of {@link #sweep}, unless one is scheduled already. */
     final Runnable sweepSoon;
 
+    /** Is told each exception because of which a lane was replaced. The exception has been logged already. */
+    final Consumer<RuntimeException> onBug;
+
     /** The lanes of each table, keyed by the id of the table's partition 0. */
     private final Map<PartitionId, TableLanes> tables = new ConcurrentHashMap<>();
 
     private final AtomicLong ids = new AtomicLong();
 
-    Lanes(NodeId self, NodeClock clock, Placements placements, Sender sender, Runnable sweepSoon) {
+    Lanes(
+            NodeId self,
+            NodeClock clock,
+            Placements placements,
+            Sender sender,
+            Runnable sweepSoon,
+            Consumer<RuntimeException> onBug) {
         this.self = self;
         this.clock = clock;
         this.placements = placements;
         this.sender = sender;
         this.sweepSoon = sweepSoon;
+        this.onBug = onBug;
     }
 
     /** See {@link io.aitta.partition.replica.requests.PartitionAccess#write}. */
@@ -130,7 +140,7 @@ final class Lanes {
     void loaded(PartitionId partition, int connection) {
         var table = tables.get(partition.sibling(0));
         if (table != null) {
-            table.change(() -> table.lane(partition.partition()).loaded(connection));
+            table.change(() -> table.lane(partition.partition()).onNotice(connection));
         }
     }
 

@@ -115,13 +115,25 @@ public final class PartitionRouter implements PartitionAccess {
             ReplicaRefs refs,
             BulkReads bulkReads,
             NodeRpcClient calls) {
+        this(self, replicas, placements, refs, bulkReads, calls, bug -> {});
+    }
+
+    /** @param onLaneBug is told each bug that a lane has survived by being replaced, so that a simulator can fail */
+    public PartitionRouter(
+            NodeId self,
+            LocalReplicas replicas,
+            Placements placements,
+            ReplicaRefs refs,
+            BulkReads bulkReads,
+            NodeRpcClient calls,
+            Consumer<RuntimeException> onLaneBug) {
         this.self = self;
         this.replicas = replicas;
         this.calls = calls;
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
-        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite, this::sweepSoon);
+        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite, this::sweepSoon, onLaneBug);
         replicas.onLost(this::nodeLost);
     }
 

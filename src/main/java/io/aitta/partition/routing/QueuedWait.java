@@ -2,6 +2,7 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -74,6 +75,9 @@ final class QueuedWait extends QueuedWrite {
         ABANDON
     }
 
+    /** Whether this waiter is an {@link #orphan}. */
+    final boolean isOrphan;
+
     /** Identifies this waiter to the primary. Unique within its {@link #home}, which assigns it. */
     int id;
 
@@ -112,7 +116,23 @@ final class QueuedWait extends QueuedWrite {
     volatile long since;
 
     QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer) {
+        this(write, deadlineNanos, observer, false);
+    }
+
+    private QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer, boolean isOrphan) {
         super(new Call(false, WritePolicy.KEEP_TRYING, 0, observer), 0, write, deadlineNanos);
+        this.isOrphan = isOrphan;
+    }
+
+    /**
+     * A new waiter that only cancels this one at the primary, after this one's lane was aborted. If the primary has
+     * served the command meanwhile, the popped elements are put back.
+     */
+    QueuedWait orphan() {
+        var orphan = new QueuedWait(write, deadlineNanos, response -> {}, true);
+        orphan.id = id;
+        orphan.isComplete = true;
+        return orphan;
     }
 
     // ---- events from the caller ---------------------------------------------------------------------------------
@@ -144,6 +164,7 @@ final class QueuedWait extends QueuedWrite {
 
     /** Records that the waiter, which must be {@linkplain #isWaiting waiting}, is added to its lane's queue again. */
     void onRequeued() {
+        Invariant.check(state == State.WAITING, "a waiter is queued again while it is in a queue or a batch");
         state = State.QUEUED;
     }
 
@@ -155,6 +176,9 @@ final class QueuedWait extends QueuedWrite {
      */
     boolean onWaiting(Waiting waiting) {
         var previous = state;
+        Invariant.check(
+                previous == State.REGISTERING || previous == State.CANCELING || previous == State.RETRY_PENDING,
+                "a waiter that was not sent gets a response");
         state = State.WAITING;
         epoch = waiting.getEpoch();
         since = since == 0 ? waiting.getSince() : since;
@@ -190,7 +214,7 @@ final class QueuedWait extends QueuedWrite {
      * Whether the next operation to send is a cancellation. A canceled command still makes its first attempt, so that a
      * BLPOP with a very short timeout gets an element that is already there, unless no client would get the result.
      */
-    private boolean mustCancel() {
+    boolean mustCancel() {
         return isComplete || intent == Intent.ABANDON || intent == Intent.CANCEL && since != 0;
     }
 

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
+import io.aitta.kv.WriteDelay;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -13,7 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /** A write in a {@link Lane}. Guarded by the lock of the lane's {@link TableLanes}. */
-class QueuedWrite {
+class QueuedWrite extends OpenWrites.Link {
     /**
      * How often the primary may defer a write to load its rows. The second time covers rows that were evicted again, or
      * that the first load did not foresee. After that, the primary evaluates the write even if it must wait for the
@@ -57,8 +58,14 @@ class QueuedWrite {
     /** Whether the caller has its response. */
     boolean isComplete;
 
-    /** How often the primary has deferred this write. */
-    int deferrals;
+    /** Whether the write is in a {@link LaneQueue}. */
+    boolean isQueued;
+
+    /** Whether the write has ever joined a batch. If not, it has certainly had no effect. */
+    boolean wasSent;
+
+    /** How often the primary has deferred this write to load its rows. */
+    private int deferrals;
 
     QueuedWrite(Call call, int position, Write write, long deadlineNanos) {
         this.call = call;
@@ -79,6 +86,13 @@ class QueuedWrite {
      */
     final int connection() {
         return (call.policy.isOwnConnection() ? call.number : write.connection()) & Integer.MAX_VALUE;
+    }
+
+    /** Records that the primary has set this write aside until a notice. */
+    void onSetAside(WriteDelay delay) {
+        if (delay == WriteDelay.COLD_ROWS) {
+            deferrals++;
+        }
     }
 
     /** Whether the primary may defer this write instead of waiting for the disk. */

@@ -2,6 +2,7 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.round.Round;
@@ -13,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,6 +24,9 @@ import org.slf4j.LoggerFactory;
  * the children's lanes only while it has no batch in flight, together with the queued writes to those slots. So the
  * writes to a slot keep their order across splits, whatever the callers know of the topology. This object's lock guards
  * the lanes and their writes.
+ *
+ * <p>A bug in a lane, such as a broken invariant, never reaches the thread that has called in, which may be the node's
+ * router or a port's event loop. The lane's writes fail, and the partition gets a fresh lane ({@link Lane#abort}).
  */
 final class TableLanes {
     private static final Logger LOG = LoggerFactory.getLogger(TableLanes.class);
@@ -54,15 +60,35 @@ final class TableLanes {
      * Runs a change under the lock, then runs the actions that it has passed to {@link #later}, and schedules a sweep.
      */
     void change(Runnable change) {
-        apply(change);
+        change(null, change);
+    }
+
+    /**
+     * Like {@link #change(Runnable)}.
+     *
+     * @param subject the lane to replace if the change fails; null if the change may concern any lane
+     */
+    void change(@Nullable Lane subject, Runnable change) {
+        apply(subject, change);
         node.sweepSoon.run();
     }
 
-    private void apply(Runnable change) {
+    private void apply(@Nullable Lane subject, Runnable change) {
         List<Runnable> due = List.of();
         boolean hasReady;
         synchronized (this) {
-            change.run();
+            try {
+                change.run();
+            } catch (RuntimeException bug) {
+                if (subject != null) {
+                    replace(subject, bug);
+                } else if (bug instanceof Invariant.Broken) {
+                    List.copyOf(lanes.values()).forEach(lane -> replace(lane, bug));
+                } else {
+                    // The caller's arguments are invalid.
+                    throw bug;
+                }
+            }
             hasReady = !ready.isEmpty();
             if (!effects.isEmpty()) {
                 due = effects;
@@ -73,6 +99,36 @@ final class TableLanes {
         if (hasReady) {
             // The writes that all connections make in this round share a batch.
             Round.atEnd(flush);
+        }
+    }
+
+    /** Runs a step of one lane, and replaces the lane if the step fails. */
+    private void run(Lane lane, Consumer<Lane> step) {
+        try {
+            step.accept(lane);
+        } catch (RuntimeException bug) {
+            replace(lane, bug);
+        }
+    }
+
+    /** Aborts a lane that a bug may have left half changed, and gives its partition and its slots to a fresh lane. */
+    private void replace(Lane broken, RuntimeException bug) {
+        later(() -> {
+            LOG.error(
+                    "The lane of {} has met a bug in Aitta, and was replaced. Its pending writes have failed, and new"
+                            + " writes are accepted. Please report this error",
+                    broken.partition,
+                    bug);
+            node.onBug.accept(bug);
+        });
+        int id = broken.partition.partition();
+        if (lanes.get(id) == broken) {
+            ready.remove(broken);
+            var fresh = broken.abort();
+            lanes.put(id, fresh);
+            if (broken.slots != null) {
+                own(fresh, broken.slots);
+            }
         }
     }
 
@@ -98,12 +154,12 @@ final class TableLanes {
         while (!ready.isEmpty()) {
             var lane = ready.iterator().next();
             ready.remove(lane);
-            lane.send();
+            run(lane, Lane::send);
         }
     }
 
     Lane lane(int partition) {
-        return lanes.computeIfAbsent(partition, absent -> new Lane(this, first.sibling(partition)));
+        return lanes.computeIfAbsent(partition, absent -> new Lane(this, first.sibling(partition), null));
     }
 
     private void own(Lane lane, SlotRange slots) {
@@ -131,13 +187,15 @@ final class TableLanes {
         if (owned.contains(slots)) {
             lane.add(write);
         } else if (write.write.isDivisible()) {
+            // The caller gets the responses of the parts instead.
+            OpenWrites.remove(write);
             add(write.part(new SlotRange(slots.first(), owned.last())));
             add(write.part(new SlotRange(owned.last() + 1, slots.last())));
         } else {
             String message =
                     "the table '" + first.table() + "' is sharded now, so the keys of an atomic request need one"
                             + " hash slot, as keys with the same {tag} have";
-            lane.complete(write, new Rejection(ErrorReason.CROSS_SLOT, message));
+            lane.open.complete(write, new Rejection(ErrorReason.CROSS_SLOT, message));
         }
     }
 
@@ -165,9 +223,9 @@ final class TableLanes {
     /** Sweeps all lanes. If the table was dropped, closes them instead and returns false. */
     boolean sweep() {
         boolean isGone = node.placements.isGone(first);
-        apply(() -> {
+        apply(null, () -> {
             isClosed = isGone;
-            List.copyOf(lanes.values()).forEach(isGone ? Lane::close : Lane::sweep);
+            List.copyOf(lanes.values()).forEach(lane -> run(lane, isGone ? Lane::close : Lane::sweep));
         });
         if (!isIdle()) {
             node.sweepSoon.run();

@@ -1,6 +1,8 @@
 /**
  * Sends writes and all kinds of reads to a replica that may serve them, on this node or another one. Start at
- * {@link io.aitta.partition.routing.PartitionRouter}.
+ * {@link io.aitta.partition.routing.PartitionRouter}. A write passes through the {@code Lane} of its partition, which
+ * consists of a {@code LaneQueue}, a {@code LaneWindow} of {@code LaneBatch}es, {@code LaneDeadlines} and
+ * {@code LaneWaiters}. {@link io.aitta.kv.WriteDelay} names every reason why a write waits or is sent again.
  *
  * <p><b>Order holds by construction</b>, because no batch takes effect before the previous one is complete. A batch has
  * the next sequence number of its lane's write session ({@code Deduplicator}). If its response is lost, the lane sends
@@ -37,6 +39,11 @@
  * to the lane's poll and awaits the next one, which shows that the node is alive. If a result reaches its node but no
  * client, the node returns the elements with a write of its own ({@code QueuedPutBack}).
  *
+ * <p><b>A lane that breaks an invariant is replaced</b>, and the node keeps running. {@code OpenWrites} knows every
+ * caller that has no response yet: a write that was ever sent gets an unknown outcome, and any other write is rejected.
+ * The fresh lane continues the write session, so its first batch fences the old lane's batches, and it cancels the old
+ * lane's waiters. A pending {@code QueuedPutBack} fails like any write, and a warning reports the lost elements.
+ *
  * <h2>Reads</h2>
  *
  * <p>Every response carries the replica's applied index. An index means the same on every replica, so a read session
@@ -54,6 +61,7 @@
  *
  * <ul>
  *   <li>How many writes form a log entry: {@code Lane}, {@code Pipelining}, {@code WaitingRequests}, {@code Evaluator}.
+ *   <li>Whether a write waits out an outage, takes turns or gets overtime: its {@code WritePolicy}.
  * </ul>
  */
 package io.aitta.partition.routing;

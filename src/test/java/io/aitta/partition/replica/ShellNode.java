@@ -204,7 +204,8 @@ final class ShellNode {
             system = virtual.start(id + "-" + starts, disk.config().withFallback(CONFIG));
             calls = new NodeRpcClient(id, directory, Adapter.toTyped(system));
             replicas.onLost(calls::lost);
-            router = new PartitionRouter(id, replicas, placements, requests, null, calls);
+            router = new PartitionRouter(
+                    id, replicas, placements, requests, null, calls, bug -> world.failed(id + "'s lane: " + bug));
             data.network = this::transport;
             if (world.hasColdReads) {
                 replicas.resources().setColdReads(new SimulatedColdReads(world, work -> dataInbox.tell(work)));

@@ -4,6 +4,7 @@ import static io.aitta.partition.routing.LaneWorld.FIRST;
 import static io.aitta.partition.routing.LaneWorld.MILLI;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -26,6 +27,8 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Membership;
 import io.aitta.topology.PartitionInfo;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -48,15 +51,26 @@ final class LaneNode implements Placements {
     private long cutUntilNanos;
     private boolean isDead;
 
+    /** Whether a lane is being given a response that breaks its invariants. */
+    private boolean isCorrupting;
+
+    /** Each partition's lane is broken only once, because a lane's waiters are handed over only once. */
+    private final Set<PartitionId> corrupted = new HashSet<>();
+
     private boolean isSweepScheduled = true;
 
     LaneNode(LaneWorld world, String name) {
         this.world = world;
         this.name = name;
         var clock = new NodeClock(world::nowMillis, world.time::nanos);
-        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon);
+        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon, this::onBug);
         learn();
         world.within(50, this::sweep);
+    }
+
+    private void onBug(RuntimeException bug) {
+        world.trace(() -> name + " replaces a lane: " + bug);
+        world.check(isCorrupting && bug instanceof Invariant.Broken, bug::toString);
     }
 
     private void sweep() {
@@ -206,7 +220,12 @@ final class LaneNode implements Placements {
                 world.trace(() -> "#" + number + " gets "
                         + replies.stream().map(LaneLedger::describe).toList());
                 try {
-                    then.accept(replies);
+                    isCorrupting = world.breaksLaneOf(this)
+                            && attempt.stamp() != null
+                            && world.happens(0.02)
+                            && corrupted.add(attempt.partition());
+                    then.accept(isCorrupting ? tooManyOutcomes(attempt) : replies);
+                    isCorrupting = false;
                 } catch (RuntimeException bug) {
                     world.check(false, bug::toString);
                 }
@@ -225,6 +244,10 @@ final class LaneNode implements Placements {
             Runnable disconnect = () -> world.within(30, () -> settle.accept(unknown));
             transmit(disconnect, () -> arrive(attempt, replies -> transmit(disconnect, () -> settle.accept(replies))));
         }
+    }
+
+    private static List<WriteReply> tooManyOutcomes(Lanes.Attempt attempt) {
+        return Collections.nCopies(attempt.operations().size() + 1, new WriteReply.Ordered(1));
     }
 
     /** A message may be lost or very late. Usually the sender is then told that the connection was lost. */

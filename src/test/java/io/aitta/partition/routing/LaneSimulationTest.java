@@ -25,6 +25,16 @@ class LaneSimulationTest {
         System.out.println("The jobs of all worlds: " + jobs);
     }
 
+    /** Each caller still gets one true response, the writes keep their order, and no waiter is left at a primary. */
+    @Test
+    void allGuaranteesHoldWhileBrokenLanesAreReplaced() {
+        Seeds.each(Tier.seeds("aitta.lanes.seeds", 3, 12, 40), seed -> {
+            var world = new LaneWorld(seed, LaneBug.NONE, Seeds.isRepeating());
+            world.breaksLanes = true;
+            world.run();
+        });
+    }
+
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")

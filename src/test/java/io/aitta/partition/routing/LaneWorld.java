@@ -62,6 +62,9 @@ final class LaneWorld {
     boolean isQuiet;
     boolean isDropped;
     long attempts;
+
+    /** Whether lanes sometimes get a response that breaks their invariants, so that they must be replaced. */
+    boolean breaksLanes;
     LaneJobs jobs;
 
     private final List<LaneNode> nodes = new ArrayList<>();
@@ -130,6 +133,11 @@ final class LaneWorld {
         }
         pass(0);
         return counts;
+    }
+
+    /** The workers' lanes are spared, because a job is lost if the lane that puts it back is replaced. */
+    boolean breaksLaneOf(LaneNode node) {
+        return breaksLanes && nodes.contains(node);
     }
 
     /** Tells a node's lane, unless the notice is lost. */

@@ -1,0 +1,104 @@
+package io.aitta.partition.routing;
+
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Decides how long the writes of a {@link Lane} wait, and what their callers are told when the time is up. All times are
+ * on the node's monotonic clock.
+ */
+final class LaneDeadlines {
+    /**
+     * The minimum timeout of an attempt, unless all of its writes expire sooner. Otherwise writes with very short
+     * deadlines would make the primary reject the whole batch as late, again and again.
+     */
+    private static final long MIN_ATTEMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /**
+     * The timeout of an attempt whose writes have no deadline, such as blocking commands, or are in overtime (see
+     * {@link #isOverdue}). If such an attempt is lost, the writes behind it wait this long.
+     */
+    private static final long DEFAULT_ATTEMPT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /**
+     * How long after its deadline a write in flight is completed with an unknown outcome. {@link PartitionRouter} waits
+     * a shorter time for the primary's own rejection, so that rejection, which tells the caller more, comes first.
+     */
+    static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private static final Rejection LATE =
+            new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
+
+    private final OpenWrites open;
+
+    /**
+     * The rejection that a queued write gets if its deadline passes: the last reason why the lane made no progress,
+     * such as NO_PRIMARY, or {@link #LATE} if there is no such reason.
+     */
+    private Rejection rejectionAtDeadline = LATE;
+
+    LaneDeadlines(OpenWrites open) {
+        this.open = open;
+    }
+
+    /** Records why the lane makes no progress, as the explanation for the writes that expire from now on. */
+    void onObstacle(Rejection rejection) {
+        rejectionAtDeadline = rejection;
+    }
+
+    /** Records that the primary has given a final response, so that an earlier obstacle is gone. */
+    void onProgress() {
+        rejectionAtDeadline = LATE;
+    }
+
+    /**
+     * Fails a write that is in no batch, if its deadline has passed. A waiter that the primary may have gets an unknown
+     * outcome, and any other write gets a rejection.
+     */
+    void expire(QueuedWrite write, long nowNanos) {
+        if (isLate(write, nowNanos)) {
+            open.complete(
+                    write,
+                    write.isBound() ? new WriteReply.Unknown(rejectionAtDeadline.message()) : rejectionAtDeadline);
+        }
+    }
+
+    static boolean isLate(QueuedWrite write, long nowNanos) {
+        return write.hasDeadline() && write.deadlineNanos - nowNanos <= 0;
+    }
+
+    /**
+     * Whether a write of the batch has waited long enough for a primary that does not respond.
+     *
+     * <p>A primary does not respond while it runs a script. So if the batch has a script, or was sent behind one, its
+     * writes get <em>overtime</em>: up to {@link TimeLimit#MAX_SCRIPT_FACTOR} times their timeout in all. A write whose
+     * client has chosen the deadline gets no overtime. A rejection that indicates an outage ends the overtime.
+     */
+    static boolean isOverdue(LaneBatch batch, QueuedWrite write, long nowNanos) {
+        boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.policy.getsOvertime();
+        long overtimeNanos = getsOvertime ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
+        return isLate(write, nowNanos - overtimeNanos);
+    }
+
+    /**
+     * The deadline of an attempt: the earliest deadline among the batch's writes, but see {@link #MIN_ATTEMPT_NANOS}.
+     * Never after the latest one.
+     */
+    static long ofAttempt(LaneBatch batch, long nowNanos) {
+        long least = Long.MAX_VALUE;
+        long most = Long.MIN_VALUE;
+        for (var write : batch.writes) {
+            if (write.isNeeded()) {
+                boolean isInOvertime = isLate(write, nowNanos) && !isOverdue(batch, write, nowNanos);
+                long left =
+                        write.hasDeadline() && !isInOvertime ? write.deadlineNanos - nowNanos : DEFAULT_ATTEMPT_NANOS;
+                least = Math.min(least, left);
+                most = Math.max(most, left);
+            }
+        }
+        return nowNanos + Math.min(most, Math.max(least, MIN_ATTEMPT_NANOS));
+    }
+}

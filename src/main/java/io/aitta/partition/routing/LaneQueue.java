@@ -1,0 +1,108 @@
+package io.aitta.partition.routing;
+
+import com.google.common.collect.Lists;
+import io.aitta.common.Invariant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+
+/**
+ * The writes of a {@link Lane} that are in no batch, in the order in which they must take effect. The queue keeps that
+ * order for each connection, and lets the other connections overtake a connection that is <em>held</em>: one that waits
+ * for a notice from the primary, for example that its rows are loaded. All connections share one deque, because a hold
+ * is rare, and a deque for each connection would cost a lookup for each write.
+ */
+final class LaneQueue implements Iterable<QueuedWrite> {
+    /** A hold ends after this long even without a notice: the primary may have failed, or the notice may be lost. */
+    private static final long HOLD_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** Invariant: a write is in at most one queue, and only once ({@link QueuedWrite#isQueued}). */
+    private final ArrayDeque<QueuedWrite> writes = new ArrayDeque<>();
+
+    /** The held connections, each with the monotonic time at which its hold ends anyway. */
+    private final Map<Integer, Long> heldUntilNanos = new HashMap<>();
+
+    @Override
+    public Iterator<QueuedWrite> iterator() {
+        return writes.iterator();
+    }
+
+    boolean isEmpty() {
+        return writes.isEmpty();
+    }
+
+    /** Whether the next write belongs to this call. */
+    boolean beginsWith(QueuedWrite.Call call) {
+        return !writes.isEmpty() && writes.getFirst().call == call;
+    }
+
+    boolean contains(QueuedWrite write) {
+        return writes.contains(write);
+    }
+
+    void addLast(QueuedWrite write) {
+        writes.addLast(enter(write));
+    }
+
+    void addFirst(QueuedWrite write) {
+        writes.addFirst(enter(write));
+    }
+
+    private static QueuedWrite enter(QueuedWrite write) {
+        Invariant.check(!write.isQueued, "a write is queued twice");
+        write.isQueued = true;
+        return write;
+    }
+
+    /** Removes the selected writes, and returns them in order. */
+    List<QueuedWrite> removeAll(Predicate<QueuedWrite> which) {
+        var removed = new ArrayList<QueuedWrite>(0);
+        writes.removeIf(write -> which.test(write) && removed.add(write));
+        removed.forEach(write -> write.isQueued = false);
+        return removed;
+    }
+
+    /**
+     * Moves writes from the front into a batch for as long as the batch admits them, skipping the held connections.
+     *
+     * @param prepare is called for each write that leaves the queue, and returns false if the write must be dropped
+     */
+    void fill(LaneBatch.Builder batch, Predicate<QueuedWrite> prepare) {
+        var held = new ArrayList<QueuedWrite>(0);
+        for (QueuedWrite write; (write = writes.peek()) != null; writes.remove()) {
+            if (!heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection())) {
+                held.add(write);
+                continue;
+            }
+            if (!batch.admits(write)) {
+                batch.leaveWriteOut();
+                break;
+            }
+            write.isQueued = false;
+            if (prepare.test(write)) {
+                batch.add(write);
+            }
+        }
+        Lists.reverse(held).forEach(writes::addFirst);
+    }
+
+    /** Keeps a connection's writes out of all batches until {@link #release}, or until the hold times out. */
+    void hold(int connection, long nowNanos) {
+        heldUntilNanos.put(connection, nowNanos + HOLD_NANOS);
+    }
+
+    /** Ends a connection's hold, and returns whether it was held. */
+    boolean release(int connection) {
+        return heldUntilNanos.remove(connection) != null;
+    }
+
+    /** Ends the holds that have timed out, and returns whether there were any. */
+    boolean releaseOverdue(long nowNanos) {
+        return heldUntilNanos.values().removeIf(until -> until - nowNanos <= 0);
+    }
+}

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks which packages may use which others. ARCHITECTURE.md has a diagram. */
 @Tag("slow")
+@Tag("simulation")
 class LayersTest {
     /** Each top-level package, and those that it may use besides {@code common}. */
     private static final Map<String, String> MAY_USE = Map.ofEntries(

@@ -18,6 +18,7 @@ import net.jqwik.api.statistics.Statistics;
 
 /** The search comes to the same verdict as trying every possible order. */
 @Tag("slow")
+@Tag("simulation")
 class SearchTest {
     @Property(tries = 10_000)
     void agreesWithABruteForceSearch(@ForAll("histories") List<Call> calls) {

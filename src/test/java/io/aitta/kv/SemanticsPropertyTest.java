@@ -54,6 +54,7 @@ import net.jqwik.api.Tuple;
  * reports must lead from the state before it to the state after it.
  */
 @Tag("slow")
+@Tag("simulation")
 class SemanticsPropertyTest {
     /**
      * Only a few keys, so that operations often have the same one. Some keys lie between others, so ranges contain

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * </pre>
  */
 @Tag("slow")
+@Tag("simulation")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ClusterScaleTest {

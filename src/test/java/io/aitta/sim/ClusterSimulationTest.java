@@ -19,6 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * {@code -Daitta.seed=S}.
  */
 @Tag("slow")
+@Tag("simulation")
 class ClusterSimulationTest {
     private static final int PARTITIONS = 200;
     /** Enough to find most bugs, and faster. */

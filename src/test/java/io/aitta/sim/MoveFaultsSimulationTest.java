@@ -30,6 +30,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * simulation. To run more simulations of each: {@code -Daitta.sim.faults=10}.
  */
 @Tag("slow")
+@Tag("simulation")
 class MoveFaultsSimulationTest {
     private static final long SECOND = 1_000 * Plan.MS;
     private static final int SEEDS = Integer.getInteger("aitta.sim.faults", 1);

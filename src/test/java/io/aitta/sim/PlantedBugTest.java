@@ -7,6 +7,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Checks that the simulation finds every planted bug within a thousand seeds. */
 @Tag("slow")
+@Tag("simulation")
 class PlantedBugTest {
     private static final int SEEDS = 1000;
 

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
  * {@code -Daitta.sim.seeds=100000}; to repeat one: {@code -Daitta.seed=S}.
  */
 @Tag("seeded")
+@Tag("simulation")
 class SimulationTest {
     @Test
     void allInvariantsHoldForEverySeed() {

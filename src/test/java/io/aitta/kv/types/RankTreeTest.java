@@ -34,6 +34,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares sorted sets with a model, with nodes so tiny that trees get deep, and checks the invariants of the trees. */
 @Tag("slow")
+@Tag("simulation")
 public class RankTreeTest {
     private static final int SEEDS = Integer.getInteger("aitta.ranks.seeds", 2);
     private static final Shape TINY = new Shape(4, 3, 16);

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The latency of one connection's writes to real replicas that are 30 ms apart or have slow disks, in virtual time. */
 @Tag("slow")
+@Tag("simulation")
 class DistantVotersTest {
     private static final long ROUND_TRIP_MILLIS = 30;
 

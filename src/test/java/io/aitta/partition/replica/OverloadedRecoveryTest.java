@@ -22,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * an election wait in the nodes' queues for many times the election timeout of 100 ms.
  */
 @Tag("slow")
+@Tag("simulation")
 class OverloadedRecoveryTest {
     private static final long STARVATION_NANOS = MICROSECONDS.toNanos(250);
     private static final long LIMIT_MILLIS = 60_000;

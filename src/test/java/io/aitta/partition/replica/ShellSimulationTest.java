@@ -33,6 +33,7 @@ import org.slf4j.LoggerFactory;
  * with a planted bug have neither.
  */
 @Tag("slow")
+@Tag("simulation")
 class ShellSimulationTest {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
 

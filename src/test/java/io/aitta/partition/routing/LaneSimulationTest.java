@@ -13,6 +13,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * use {@code -Daitta.lanes.seeds=10000}. To repeat one of them with its trace, use {@code -Daitta.seed=S}.
  */
 @Tag("seeded")
+@Tag("simulation")
 class LaneSimulationTest {
     private static final int MAX_TO_FIND = 100;
 

@@ -50,6 +50,7 @@ import net.jqwik.api.lifecycle.BeforeTry;
  * model.
  */
 @Tag("slow")
+@Tag("simulation")
 class ApplyPropertyTest {
     private static final PartitionId STEADY = new PartitionId("t", 1, 0);
     private static final PartitionId FROM_SNAPSHOT = new PartitionId("t", 1, 1);

@@ -31,6 +31,7 @@ import net.jqwik.api.lifecycle.BeforeContainer;
 
 /** A scan returns what a sorted map would, whatever is stored and however it is requested. */
 @Tag("slow")
+@Tag("simulation")
 class ScanPropertyTest {
     private static final long NOW = 1000;
 

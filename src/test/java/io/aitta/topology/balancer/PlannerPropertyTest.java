@@ -26,6 +26,7 @@ import net.jqwik.api.Tag;
 
 /** Checks plans for random clusters. A failure shows the cluster. */
 @Tag("slow")
+@Tag("simulation")
 class PlannerPropertyTest {
     @Property(tries = 300)
     void everyPlanIsSafeAndConvergesInAFewRounds(@ForAll long seed) {

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** Whatever has happened, five nodes end as one cluster once the network is whole ({@link JoinerWorld}). */
 @Tag("seeded")
+@Tag("simulation")
 class JoinerSimulationTest {
     private static final long SECOND = 1_000 * MILLI;
     private static final List<String> NODES = List.of("a", "b", "c", "d", "e");

@@ -294,11 +294,6 @@ class LayersTest {
                 .check(aitta);
     }
 
-    @Test
-    void thePackagesBelowPartitionFormNoCycle() {
-        slices().matching("io.aitta.partition.(**)").should().beFreeOfCycles().check(aitta);
-    }
-
     /** The classes that serve requests do not know the gRPC port. All ports share the classes directly in {@code api}. */
     @Test
     void servicesDoNotDependOnTheGrpcServer() {
@@ -427,24 +422,18 @@ class LayersTest {
     }
 
     @Test
-    void thePackagesOfKvFormNoCycle() {
-        slices().matching("io.aitta.(**)")
-                .should()
-                .beFreeOfCycles()
-                .check(aitta.that(resideInAPackage("io.aitta.kv..")));
-    }
-
-    @Test
     void theTopLevelPackagesFormNoCycle() {
         slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(aitta);
     }
 
+    /** The client's transport uses the client's public addresses and errors: see {@link #onlyTheClientUsesItsTransport}. */
     @Test
-    void thePackagesOfTheApiFormNoCycle() {
+    void noPackagesFormACycle() {
         slices().matching("io.aitta.(**)")
                 .should()
                 .beFreeOfCycles()
-                .check(aitta.that(resideInAPackage("io.aitta.api..")));
+                .ignoreDependency(resideInAPackage("io.aitta.client.transport"), resideInAPackage("io.aitta.client"))
+                .check(aitta);
     }
 
     @Test

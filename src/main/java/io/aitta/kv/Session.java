@@ -262,12 +262,16 @@ final class Session {
      */
     void keepOnDisk(int slot, StoredSession row) {
         for (var outcome : row.getOutcomesList()) {
+            if (!outcome.equals(outcomes.get(OutcomeId.of(outcome)))) {
+                // The outcome is acknowledged, or the row is that of an evicted session with the same client id.
+                continue;
+            }
             var kept = outcome.getOutcome().size() > MAX_RESIDENT_BYTES
                     ? outcome.toBuilder().clearOutcome().setSlot(slot)
                     : outcome.toBuilder()
                             .setOutcome(
                                     ByteString.copyFrom(outcome.getOutcome().asReadOnlyByteBuffer()));
-            outcomes.replace(OutcomeId.of(outcome), kept.build());
+            outcomes.put(OutcomeId.of(outcome), kept.build());
         }
     }
 

@@ -12,7 +12,9 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RememberedOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
@@ -105,6 +107,21 @@ class EvaluatorInvariantsTest {
         sessions.evictUnused(later);
 
         assertBreaks(() -> sessions.use(session, stamp(2, 0), later), "after it was unloaded or forgotten");
+    }
+
+    /** A client can reuse the id and a sequence number of its evicted session before the old session's row is stored. */
+    @Test
+    void theRowOfAnEvictedSessionDoesNotChangeItsSuccessor() {
+        var successor = new Session(ByteString.copyFromUtf8("client"), false);
+        var small = RememberedOutcome.newBuilder().setSequence(1).setOutcome(ByteString.copyFromUtf8("OK"));
+        successor.remember(small.build());
+        var large = small.clone().setOutcome(ByteString.copyFrom(new byte[Session.MAX_RESIDENT_BYTES + 1]));
+
+        successor.keepOnDisk(0, StoredSession.newBuilder().addOutcomes(large).build());
+
+        assertThat(successor.outcomesFrom(1)).containsExactly(small.build());
+        successor.use(SessionStamp.newBuilder().setAcknowledgedBelow(2).build(), 1);
+        assertThat(successor.bytes()).isZero();
     }
 
     @Test

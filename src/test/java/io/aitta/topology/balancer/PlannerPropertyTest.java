@@ -114,7 +114,8 @@ class PlannerPropertyTest {
         assertThat(fewestMoves(world, "t")).isZero();
     }
 
-    @Property(tries = 100)
+    /** Two thirds of the tries are discarded. With fewer tries, an unlucky seed could exceed jqwik's limit for that. */
+    @Property(tries = 200)
     void balancedReplicasFollowTheWeightsWithinOne(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(60));

@@ -25,7 +25,8 @@ public final class PropertySeed implements AroundPropertyHook {
             return result;
         }
         var failure = result.throwable().orElse(null);
-        String test = context.containerClass().getName() + "#" + context.targetMethod().getName();
+        String test = context.containerClass().getName() + "#"
+                + context.targetMethod().getName();
         return result.mapToFailed(new AssertionError(
                 "Repeat it with\n  " + Tier.command(test, OVERRIDE + "=" + seed) + "\n" + failure, failure));
     }

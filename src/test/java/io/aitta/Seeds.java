@@ -35,7 +35,8 @@ public final class Seeds {
                 run.with(seed);
             } catch (AssertionError | Exception broken) {
                 String command = Tier.command(runningTest(), ONLY + "=" + seed);
-                throw new AssertionError("seed " + seed + " failed. Repeat it with\n  " + command + "\n" + broken, broken);
+                throw new AssertionError(
+                        "seed " + seed + " failed. Repeat it with\n  " + command + "\n" + broken, broken);
             }
         }
     }

@@ -258,7 +258,9 @@ final class EntryBuilder {
                 .addAllChanges(keys.writes().changes())
                 .addAllSessions(updates);
         if (!keys.writes().published().isEmpty()) {
-            effects.setPublished(Published.newBuilder().setSequence(position()).addAllMessages(keys.writes().published()));
+            effects.setPublished(Published.newBuilder()
+                    .setSequence(position())
+                    .addAllMessages(keys.writes().published()));
         }
         return new Built(
                 effects,

@@ -103,10 +103,10 @@ final class OperationRunner {
             // The last change is that of the source key. If the pop has deleted the key, the change has the
             // key's expiry time only as the time of the stale expiry index entry.
             var source = requireNonNull(Iterables.getLast(keys.writes().ownChanges()));
-            outcome.setSourceExpiresAtMillis(
-                    Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
+            outcome.setSourceExpiresAtMillis(Math.max(source.getExpiresAtMillis(), source.getStaleExpiryMillis()));
         }
-        return outcome.setPublishedIn(keys.writes().hasPublished() ? position : 0).build();
+        return outcome.setPublishedIn(keys.writes().hasPublished() ? position : 0)
+                .build();
     }
 
     private static Execution failed(ErrorReason reason, String message) {

@@ -269,8 +269,7 @@ final class Session {
             var kept = outcome.getOutcome().size() > MAX_RESIDENT_BYTES
                     ? outcome.toBuilder().clearOutcome().setSlot(slot)
                     : outcome.toBuilder()
-                            .setOutcome(
-                                    ByteString.copyFrom(outcome.getOutcome().asReadOnlyByteBuffer()));
+                            .setOutcome(ByteString.copyFrom(outcome.getOutcome().asReadOnlyByteBuffer()));
             outcomes.put(OutcomeId.of(outcome), kept.build());
         }
     }
@@ -287,10 +286,7 @@ final class Session {
                 .setMailbox(isMailbox)
                 .addAllOutcomes(unwritten);
         assignUnwritten(slot);
-        return deleteFreed()
-                .setSlot(slot)
-                .setRow(row.build().toByteString())
-                .build();
+        return deleteFreed().setSlot(slot).setRow(row.build().toByteString()).build();
     }
 
     private void assignUnwritten(int slot) {

@@ -198,8 +198,10 @@ final class WriteView extends KeySpace {
 
     @Override
     public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
-        var change =
-                change(Change.Kind.SET, key).setEvent(event.text()).setValue(value).setExpiresAtMillis(expiresAtMillis);
+        var change = change(Change.Kind.SET, key)
+                .setEvent(event.text())
+                .setValue(value)
+                .setExpiresAtMillis(expiresAtMillis);
         if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
             row(key).ifPresent(old -> overwrite(old, change));
         }

@@ -354,9 +354,12 @@ final class Node implements AutoCloseable {
     /** Starts the Raft transport, and returns it with everything else that a replica needs. */
     private ReplicaContext startTransport(
             Sections sections, NodeStorage storage, PeerConnections peers, RoutingParts routing) {
-        var snapshots = spawn(SnapshotServer.create(replicas::get, replicas.resources(), sections.snapshotLimits()), "snapshot-server");
+        var snapshots = spawn(
+                SnapshotServer.create(replicas::get, replicas.resources(), sections.snapshotLimits()),
+                "snapshot-server");
         var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
-        sections.snapshotLimits().yieldTo(new ClientDelays(replicas.resources(), storage.journal()::busyNanos, replicaThreads));
+        sections.snapshotLimits()
+                .yieldTo(new ClientDelays(replicas.resources(), storage.journal()::busyNanos, replicaThreads));
         return new ReplicaContext(
                 self,
                 sections.replica().replication(),

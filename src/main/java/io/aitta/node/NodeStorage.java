@@ -175,7 +175,9 @@ final class NodeStorage implements AutoCloseable {
             if (Corruption.evidenceIn(failure).isEmpty() || !hasPeers()) {
                 throw failure;
             }
-            replicas.resources().corruption().check(failure instanceof StoreException ? "the store" : "the journal", failure);
+            replicas.resources()
+                    .corruption()
+                    .check(failure instanceof StoreException ? "the store" : "the journal", failure);
             replicas.suspend();
             closeAfter(failure);
             open(

@@ -205,7 +205,8 @@ final class SampledMeters {
      */
     private void sampleReplicas() {
         long changes = sources.replicas.changes();
-        boolean isExpiryLate = sources.replicas.all().stream().anyMatch(replica -> replica.gauges().expiryLagMillis() > 0);
+        boolean isExpiryLate = sources.replicas.all().stream()
+                .anyMatch(replica -> replica.gauges().expiryLagMillis() > 0);
         if (changes == settledChanges && !isExpiryLate) {
             return;
         }

@@ -80,8 +80,8 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
         var settingsReport = new SettingsReport(settings.config());
         var logLevels = new LogLevels();
         var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
-        var changes =
-                new ChangeTails(router, node.placements(), bulk, node.replicas().resources().heap());
+        var changes = new ChangeTails(
+                router, node.placements(), bulk, node.replicas().resources().heap());
         var clients = NodeSystem.startForClients(settings.config());
         lifecycle.opened(() -> NodeSystem.stop(clients));
         CriticalActors.watchSystem(system, clients);

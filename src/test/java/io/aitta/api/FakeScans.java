@@ -125,8 +125,8 @@ public final class FakeScans {
         var page = new ArrayList<ReplicaStore.Row>();
         int bytes = 0;
         boolean ordered = query.selection().ordered() || query.everything();
-        var sorted = new TreeMap<ByteString, Value>(
-                Comparator.<ByteString>comparingInt(key -> ordered ? 0 : bucketOf(key))
+        var sorted =
+                new TreeMap<ByteString, Value>(Comparator.<ByteString>comparingInt(key -> ordered ? 0 : bucketOf(key))
                         .thenComparing(ByteString.unsignedLexicographicalComparator()));
         sorted.putAll(rowsBySnapshot.get(snapshot));
         for (var entry : (query.after() == null ? sorted : sorted.tailMap(query.after(), false)).entrySet()) {

@@ -272,11 +272,9 @@ class S3BackupTest extends BackupFixture {
         environment.put(
                 "AWS_ENDPOINT_URL", "http://127.0.0.1:" + server.getAddress().getPort());
         try (var storage = S3Storage.open(url, environment)) {
-            assertThat(ChecksummedJson.create(storage, "file", "first"))
-                    .isTrue();
+            assertThat(ChecksummedJson.create(storage, "file", "first")).isTrue();
             assertThat(exists).isTrue();
-            assertThat(ChecksummedJson.create(storage, "file", "second"))
-                    .isFalse();
+            assertThat(ChecksummedJson.create(storage, "file", "second")).isFalse();
         } finally {
             server.stop(0);
         }
@@ -303,8 +301,7 @@ class S3BackupTest extends BackupFixture {
                     .isInstanceOf(BackupException.class)
                     .hasMessageContaining("HTTP 409");
             exists.set(true);
-            assertThat(ChecksummedJson.create(storage, "file", "second"))
-                    .isFalse();
+            assertThat(ChecksummedJson.create(storage, "file", "second")).isFalse();
         } finally {
             server.stop(0);
         }

@@ -30,7 +30,9 @@ class LargeOperationsTest {
     }
 
     private static Evaluator evaluatorOf(MemoryState state, WorkMemory memory) {
-        return new EvaluatorBuilder(state, state.applied.build()).sharing(memory).build();
+        return new EvaluatorBuilder(state, state.applied.build())
+                .sharing(memory)
+                .build();
     }
 
     private static Evaluator.Result evaluate(Evaluator evaluator, SessionStamp stamp, Object... command) {

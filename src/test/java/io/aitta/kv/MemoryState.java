@@ -142,9 +142,10 @@ public final class MemoryState implements RowReader {
         assertThat(uncommitted).isEmpty();
         storedValues().forEach((key, header) -> {
             if (PackedRows.isPacked(header)) {
-                PackedRows.of(header).forEach((name, value) -> rows.put(
-                        RowLayout.field(key, name),
-                        StoredField.newBuilder().setValue(value).build().toByteArray()));
+                PackedRows.of(header)
+                        .forEach((name, value) -> rows.put(
+                                RowLayout.field(key, name),
+                                StoredField.newBuilder().setValue(value).build().toByteArray()));
                 rows.put(
                         RowLayout.value(key),
                         header.toBuilder().clearPackedRows().build().toByteArray());

@@ -100,7 +100,8 @@ class NodeMemoryTest {
         var random = new Random(1);
         var stores = List.of(new MemoryPartition(5, 8 << 20), new MemoryPartition(5, 8 << 20));
         var loaded = stores.get(0).evaluator().build();
-        var unloading = stores.get(1).evaluator().chargedTo(new HeapBudget(share -> 0)).build();
+        var unloading =
+                stores.get(1).evaluator().chargedTo(new HeapBudget(share -> 0)).build();
         var uncommitted = new ArrayDeque<byte[]>();
         long nowMillis = 1;
         for (int step = 0; step < 2_000; step++) {

@@ -263,7 +263,8 @@ class RedisDifferentialTest {
             var aitta = new MemoryRedis();
             aitta.maxWriteBytes = SizeLimits.DEFAULT_REQUEST;
             for (int i = 0; i < COMMANDS; i++) {
-                // Every fifth seed begins with collections that are not packed, as in data from before cluster version 2.
+                // Every fifth seed begins with collections that are not packed, as in data from before cluster version
+                // 2.
                 aitta.unpacks = seed % 5 == 1 && i < COMMANDS / 2;
                 String line = expand(templates.get(random.nextInt(templates.size())));
                 assertThat(normalized(line, aitta.call(line)))

@@ -104,7 +104,8 @@ class SemanticsPropertyTest {
         steady.announcesExpired = true;
         restarted.announcesExpired = true;
         for (Sent batch : batches(steps)) {
-            // Small hashes from before cluster version 2 have separate rows. The overlapping state keeps its hashes packed.
+            // Small hashes from before cluster version 2 have separate rows. The overlapping state keeps its hashes
+            // packed.
             if (batch.timestampMillis % 2 == 0) {
                 steady.unpackAll();
                 restarted.unpackAll();
@@ -311,15 +312,12 @@ class SemanticsPropertyTest {
                 .as((commands, keys) ->
                         Commands.multi(commands).toBuilder().addAllWatched(keys).build());
         var requests = Arbitraries.oneOf(commands().map(Commands::request), transactions);
-        return Combinators.combine(requests, timesToLive())
-                .as((request, timeToLive) -> {
-                    var table = Commands.TABLE.toBuilder()
-                            .setDefaultTimeToLiveMillis(timeToLive)
-                            .setMaxValueBytes(25);
-                    return operation()
-                            .setRedis(request.toBuilder().setTable(table))
-                            .build();
-                });
+        return Combinators.combine(requests, timesToLive()).as((request, timeToLive) -> {
+            var table = Commands.TABLE.toBuilder()
+                    .setDefaultTimeToLiveMillis(timeToLive)
+                    .setMaxValueBytes(25);
+            return operation().setRedis(request.toBuilder().setTable(table)).build();
+        });
     }
 
     private static Arbitrary<RedisCommand> commands() {

@@ -40,7 +40,8 @@ class AbortSweepTest {
     @Test
     @Tag("slow")
     void allScriptsSurviveBothLimitsAtAnyAllocation() {
-        Seeds.each(Tier.amount(1, STRIDE), seed -> sweep(SCRIPTS, List.of(Limit.values()), (int) (seed % STRIDE), STRIDE));
+        Seeds.each(
+                Tier.amount(1, STRIDE), seed -> sweep(SCRIPTS, List.of(Limit.values()), (int) (seed % STRIDE), STRIDE));
     }
 
     /** The watchdog can also fire between allocations, such as at a call or return that has no values. */

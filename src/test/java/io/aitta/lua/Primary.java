@@ -32,7 +32,8 @@ final class Primary {
                 .setMaxNameBytes(100)
                 .setMaxValueBytes(1 << 19);
         var request = RedisRequest.newBuilder().setTable(table).addCommands(command);
-        var result = new EvaluatorBuilder(new MemoryState(), ApplyStateRecord.getDefaultInstance()).build()
+        var result = new EvaluatorBuilder(new MemoryState(), ApplyStateRecord.getDefaultInstance())
+                .build()
                 .evaluate(
                         List.of(Operations.encode(Operation.newBuilder().setRedis(request), null)),
                         1_000_000,

@@ -17,7 +17,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("timing")
 class OverloadIT {
     /** The full trial: {@code mvn verify -Pslow -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
-    private static final Duration LENGTH = Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", Tier.amount(18, 30)));
+    private static final Duration LENGTH =
+            Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", Tier.amount(18, 30)));
 
     private static final int HOGS = 4 * Runtime.getRuntime().availableProcessors();
 

@@ -97,8 +97,7 @@ class SlowClientsIT {
                             .build(),
                     WatchResponse::getEventsCount));
         }
-        Await.until("all watches stand", () -> watchers.stream()
-                .allMatch(watcher -> watcher.responses.get() == 1));
+        Await.until("all watches stand", () -> watchers.stream().allMatch(watcher -> watcher.responses.get() == 1));
         writeLargeValues();
         serveAndStayBounded("%d watchers that do not read %d MB of changes", STREAMS, VALUES * VALUE_BYTES >> 20);
         var first = watchers.get(0);

@@ -120,13 +120,11 @@ public final class ElementCodec {
             Optional<ByteString> visible =
                     switch (type) {
                         case VALUE_TYPE_LIST ->
-                            Optional.of(ByteString.EMPTY)
-                                    .filter(none -> row.hasValue() && LIST_WRITES.contains(event));
+                            Optional.of(ByteString.EMPTY).filter(none -> row.hasValue() && LIST_WRITES.contains(event));
                         // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
                         // must not see that write.
                         case VALUE_TYPE_SET ->
-                            SetValue.memberOf(name)
-                                    .filter(member -> !row.hasValue() || !SET_REMOVALS.contains(event));
+                            SetValue.memberOf(name).filter(member -> !row.hasValue() || !SET_REMOVALS.contains(event));
                         case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
                         case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
                         case VALUE_TYPE_ARRAY -> Optional.of(ArrayValue.indexText(name));
@@ -305,7 +303,8 @@ public final class ElementCodec {
         return switch (header.type()) {
             case VALUE_TYPE_SET -> header.fields() / 2;
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.size(header.fields(), metadata(header));
-            case VALUE_TYPE_HASH -> HashSummary.of(header.type(), metadata(header)).fields(header.fields());
+            case VALUE_TYPE_HASH ->
+                HashSummary.of(header.type(), metadata(header)).fields(header.fields());
             case VALUE_TYPE_STREAM -> StreamElements.length(metadata(header));
             default -> header.fields();
         };

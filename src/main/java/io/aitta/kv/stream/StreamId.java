@@ -18,8 +18,7 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
         return bytes.isEmpty()
                 ? ZERO
                 : new StreamId(
-                        BigEndian.decode(bytes, at, Long.BYTES),
-                        BigEndian.decode(bytes, at + Long.BYTES, Long.BYTES));
+                        BigEndian.decode(bytes, at, Long.BYTES), BigEndian.decode(bytes, at + Long.BYTES, Long.BYTES));
     }
 
     /** The inverse of {@link #toString}. Throws {@link IllegalArgumentException}. */

@@ -180,7 +180,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private Behavior<Command> onSample() {
         long now = System.nanoTime();
-        load.sample(now, replicas.resources().counters().writesOrdered().sum(), replicas.resources().counters().readsServed().sum());
+        load.sample(
+                now,
+                replicas.resources().counters().writesOrdered().sum(),
+                replicas.resources().counters().readsServed().sum());
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
@@ -326,7 +329,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     /** Builds the node's load report. The stage completes on another thread, when the size of the journal is known. */
     private CompletionStage<LoadReport> load() {
         var report = node.holdings().get().toBuilder().putAllTraffic(traffic.traffic());
-        replicas.resources().counters().primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
+        replicas.resources()
+                .counters()
+                .primaryTransfers()
+                .forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
         var runtime = Runtime.getRuntime();
         var status = report.getStatusBuilder()
                 .setResponded(true)

@@ -112,7 +112,9 @@ public final class RaftTransport {
 
     private void sendBatch(NodeId to, List<Envelope> envelopes) {
         long millis = replicas.clock().ownMillis();
-        network.accept(to, new MessageBatch(self, to, millis, replicas.resources().disks().of(self), List.copyOf(envelopes)));
+        network.accept(
+                to,
+                new MessageBatch(self, to, millis, replicas.resources().disks().of(self), List.copyOf(envelopes)));
     }
 
     /** Delivers a batch from another node to the local replicas. */

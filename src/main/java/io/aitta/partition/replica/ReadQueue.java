@@ -173,8 +173,10 @@ final class ReadQueue {
         }
         try {
             Supplier<Optional<ReadGate.Reading>> fromCaches =
-                    () -> local.resources().coldReads().withoutWaiting(() -> local.reads().readFirst(keys.gets(), level));
-            return rejectingFailures(read, () -> sendIfPresent(read, local.resources().stalls().watch(fromCaches)));
+                    () -> local.resources().coldReads().withoutWaiting(() -> local.reads()
+                            .readFirst(keys.gets(), level));
+            return rejectingFailures(
+                    read, () -> sendIfPresent(read, local.resources().stalls().watch(fromCaches)));
         } catch (RowReader.NotCached cold) {
             setAside(read, keys, level);
             return true;
@@ -198,7 +200,8 @@ final class ReadQueue {
             loading.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
-            } else if (!rejectingFailures(read, () -> sendIfPresent(read, local.reads().readFirst(keys.gets(), level)))) {
+            } else if (!rejectingFailures(
+                    read, () -> sendIfPresent(read, local.reads().readFirst(keys.gets(), level)))) {
                 requeue(read);
             }
         });
@@ -234,7 +237,8 @@ final class ReadQueue {
      * they must not touch the queues.
      */
     private boolean startBulk(Replica.Read read, ReadLevel level) {
-        long freshIndex = local.reads().read(ReadLevel.STRONG, leased -> local.progress().newestIndex(), unused -> {})
+        long freshIndex = local.reads()
+                .read(ReadLevel.STRONG, leased -> local.progress().newestIndex(), unused -> {})
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =
                 result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));

@@ -416,8 +416,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             context.getSelf().tell(new Decide(new Input.LogRead(read.peer(), cached)));
             return;
         }
-        int maxBytes =
-                Math.min(read.maxBytes(), local.resources().catchUp().bytesOfRead(id, local.nowNanos()));
+        int maxBytes = Math.min(read.maxBytes(), local.resources().catchUp().bytesOfRead(id, local.nowNanos()));
         context.pipeToSelf(
                 history.read(state.durable().log(), read.from(), read.to(), maxBytes),
                 (entries, failure) -> failure == null

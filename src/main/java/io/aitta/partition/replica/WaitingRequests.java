@@ -161,8 +161,7 @@ final class WaitingRequests {
     private @Nullable WriteDelay delayByPacing(long now) {
         // Topology changes are not paced: they are small, and may reduce the load on the store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
-            pacedUntilNanos =
-                    OptionalLong.of(now + local.resources().pacer().delayNanos(now));
+            pacedUntilNanos = OptionalLong.of(now + local.resources().pacer().delayNanos(now));
         }
         if (pacedUntilNanos.orElse(now) - now > 0) {
             return WriteDelay.STORE_BACKLOG;

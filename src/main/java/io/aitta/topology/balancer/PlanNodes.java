@@ -119,9 +119,7 @@ final class PlanNodes {
 
     /** Whether the node has the disk space for a replica of the partition, after all moves that are planned so far. */
     boolean hasSpaceFor(ProjectedPartition projected, int node) {
-        boolean fits = projected.learners().contains(node)
-                ? !isDiskFull(node)
-                : budget.fits(projected.id(), id(node));
+        boolean fits = projected.learners().contains(node) ? !isDiskFull(node) : budget.fits(projected.id(), id(node));
         hasLackedSpace |= !fits;
         return fits;
     }

@@ -23,6 +23,7 @@ class DocumentedCommandsTest {
                 .map(row -> row.group(1).toLowerCase(Locale.ROOT))
                 .toList();
         assertThat(documented)
-                .isEqualTo(new CommandTable(false).all().stream().map(Command::name).toList());
+                .isEqualTo(new CommandTable(false)
+                        .all().stream().map(Command::name).toList());
     }
 }

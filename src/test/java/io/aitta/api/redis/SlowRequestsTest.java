@@ -34,7 +34,8 @@ class SlowRequestsTest extends RedisNodeFixture {
         long scriptNanos = System.nanoTime() - begun;
         assertThat(script.join()).asString().contains("exceeded the time limit");
         assertThat(scriptNanos).isGreaterThan(4_500_000_000L);
-        // A request that waited for the script would be the last one, and would have been sent soon after the pipelines.
+        // A request that waited for the script would be the last one, and would have been sent soon after the
+        // pipelines.
         assertThat(served).isGreaterThan(50);
         assertThat(lastSentNanos).isGreaterThan(1_500_000_000L);
         for (var pipeline : pipelines) {

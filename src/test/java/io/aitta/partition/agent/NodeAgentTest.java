@@ -220,7 +220,8 @@ class NodeAgentTest {
         assertThat(status.getUptimeMillis()).isPositive();
         assertThat(status.getRequestsInFlight()).isEqualTo(5);
         // Other tests of this class transfer primaries.
-        assertThat(described.getLoad().getPrimaryTransferMillisList()).hasSameSizeAs(n2.replicas.resources().counters().primaryTransfers());
+        assertThat(described.getLoad().getPrimaryTransferMillisList())
+                .hasSameSizeAs(n2.replicas.resources().counters().primaryTransfers());
         var replica = described.getReplicasOrThrow(R.toString());
         assertThat(replica.getRole()).isEqualTo(Role.ROLE_PRIMARY);
         assertThat(replica.getPrimary()).isEqualTo("n2");

@@ -197,18 +197,20 @@ class ExpirySweeperTest {
         var id = new PartitionId("t", 1, partition);
         var replica = new LocalReplica(new NodeId("n1"), id, front.getRef(), store.replica(id), new LocalReplicas());
         boolean isPrimary = role == Status.Role.PRIMARY;
-        FakeReplicas.publish(replica, new Status(
-                role,
-                new Term(1),
-                Optional.empty(),
-                isPrimary,
-                0,
-                true,
-                false,
-                LogIndex.ZERO,
-                LogIndex.ZERO,
-                Term.ZERO,
-                Membership.NONE));
+        FakeReplicas.publish(
+                replica,
+                new Status(
+                        role,
+                        new Term(1),
+                        Optional.empty(),
+                        isPrimary,
+                        0,
+                        true,
+                        false,
+                        LogIndex.ZERO,
+                        LogIndex.ZERO,
+                        Term.ZERO,
+                        Membership.NONE));
         replicas.add(replica);
         return replica;
     }

@@ -126,7 +126,8 @@ public final class LiveNode implements AutoCloseable {
                 },
                 router::connectionLost);
         var onReplicas = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
-        var snapshots = kit.spawn(SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), onReplicas);
+        var snapshots =
+                kit.spawn(SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), onReplicas);
         replicaContext = new ReplicaContext(
                 id,
                 new RaftConfig(

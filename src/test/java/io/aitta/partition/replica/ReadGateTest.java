@@ -37,11 +37,13 @@ class ReadGateTest {
         var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(clock));
         FakeReplicas.publish(replica, Statuses.primary(N1, 1, (now + 1_000) * 1_000_000));
         store.afterSnapshot = () -> now += 3_000;
-        assertThat(replica.reads().readFirst(FakeStore.gets(""), ReadLevel.STRONG)).isPresent();
+        assertThat(replica.reads().readFirst(FakeStore.gets(""), ReadLevel.STRONG))
+                .isPresent();
 
         FakeReplicas.publish(replica, Statuses.primary(N1, 1, (now + 1_000) * 1_000_000));
         store.beforeSnapshot = store.afterSnapshot;
-        assertThat(replica.reads().readFirst(FakeStore.gets(""), ReadLevel.STRONG)).isEmpty();
+        assertThat(replica.reads().readFirst(FakeStore.gets(""), ReadLevel.STRONG))
+                .isEmpty();
     }
 
     @Test
@@ -81,9 +83,11 @@ class ReadGateTest {
             assertThat(running.incrementAndGet()).isLessThanOrEqualTo(16);
             replica.reads().readUnlessBusy(FakeStore.gets(""), level, true);
         };
-        assertThat(replica.reads().readUnlessBusy(FakeStore.gets(""), level, true)).isPresent();
+        assertThat(replica.reads().readUnlessBusy(FakeStore.gets(""), level, true))
+                .isPresent();
         int most = running.getAndSet(0);
-        assertThat(replica.reads().readUnlessBusy(FakeStore.gets(""), level, true)).isPresent();
+        assertThat(replica.reads().readUnlessBusy(FakeStore.gets(""), level, true))
+                .isPresent();
         assertThat(running).hasValue(most).hasValueGreaterThan(1);
     }
 
@@ -102,11 +106,13 @@ class ReadGateTest {
         var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(slow));
         var level = new ReadLevel.Session(0);
         // A command on a collection has no key in its operation.
-        assertThat(replica.reads().readFirst(FakeStore.gets("", ""), level)
+        assertThat(replica.reads()
+                        .readFirst(FakeStore.gets("", ""), level)
                         .orElseThrow()
                         .outcomes())
                 .hasSize(1);
-        assertThat(replica.reads().readFirst(FakeStore.gets("a", "b"), level)
+        assertThat(replica.reads()
+                        .readFirst(FakeStore.gets("a", "b"), level)
                         .orElseThrow()
                         .outcomes())
                 .hasSize(2);
@@ -117,7 +123,8 @@ class ReadGateTest {
     void aMemberWithoutDataServesNoEventualRead() {
         var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), new LocalReplicas(clock));
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
-        assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL)).isEmpty();
+        assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL))
+                .isEmpty();
     }
 
     @Test
@@ -135,8 +142,10 @@ class ReadGateTest {
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.STRONG)).isPresent();
 
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
-        assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL)).isEmpty();
+        assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL))
+                .isEmpty();
         FakeReplicas.publish(replica, Statuses.cutOff(1));
-        assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL)).isPresent();
+        assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL))
+                .isPresent();
     }
 }

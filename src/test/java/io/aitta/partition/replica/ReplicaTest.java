@@ -362,10 +362,12 @@ class ReplicaTest {
                 .hasSize(2);
         forwarded.expectMessageClass(Replica.Read.class);
         KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(List.copyOf(replicas.resources().counters().primaryTransfers())).hasSize(1);
+            assertThat(List.copyOf(replicas.resources().counters().primaryTransfers()))
+                    .hasSize(1);
             return null;
         });
-        assertThat(Duration.ofNanos(replicas.resources().counters().primaryTransfers().element()))
+        assertThat(Duration.ofNanos(
+                        replicas.resources().counters().primaryTransfers().element()))
                 .isBetween(Duration.ofMillis(60), Duration.ofSeconds(20));
         // Later writes are forwarded, too.
         write(1, false);
@@ -385,7 +387,8 @@ class ReplicaTest {
         write(1, false);
         front.tell(new Replica.Appended(List.of()));
         forwarded.expectMessageClass(Replica.Write.class);
-        assertThat(List.copyOf(replicas.resources().counters().primaryTransfers())).isEmpty();
+        assertThat(List.copyOf(replicas.resources().counters().primaryTransfers()))
+                .isEmpty();
     }
 
     @Test

@@ -229,7 +229,8 @@ final class ShellNode {
                         return Behaviors.same();
                     }),
                     "inbox");
-            var snapshots = spawn(SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), "snapshot-server");
+            var snapshots = spawn(
+                    SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), "snapshot-server");
             replicaContext = new ReplicaContext(
                     id,
                     new RaftConfig(

@@ -250,7 +250,8 @@ final class ShellWorld implements AutoCloseable {
             }
         } else {
             silentSince.remove(link);
-            boolean isStalled = other.process().orElseThrow().replicas.resources().isStalled();
+            boolean isStalled =
+                    other.process().orElseThrow().replicas.resources().isStalled();
             node.process().orElseThrow().directory.found(other.id, !isStalled);
         }
     }

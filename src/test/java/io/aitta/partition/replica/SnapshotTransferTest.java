@@ -207,7 +207,9 @@ class SnapshotTransferTest {
         var p = PARTITIONS.get(0);
         addLearner(p);
         n1.write(p, "seen", new byte[1]);
-        n2.await("installed", () -> isInstalled(p) && n2.replicas.get(p).progress().getsNewEntries());
+        n2.await(
+                "installed",
+                () -> isInstalled(p) && n2.replicas.get(p).progress().getsNewEntries());
         // An entry that comes by the log shows that n1 regards the snapshot transfer as complete.
         n1.write(p, "seen", new byte[1]);
         n2.await("it follows", () -> isInstalled(p));
@@ -234,7 +236,9 @@ class SnapshotTransferTest {
         addLearner(p);
         n2.await("installed", () -> isInstalled(p));
         n1.write(p, "by the log", new byte[1]);
-        n2.await("it follows", () -> isInstalled(p) && !n2.replicas.get(p).gauges().isReceivingSnapshot());
+        n2.await(
+                "it follows",
+                () -> isInstalled(p) && !n2.replicas.get(p).gauges().isReceivingSnapshot());
         stopTransfersAfterTheirFirstChunk();
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
@@ -253,7 +257,11 @@ class SnapshotTransferTest {
     }
 
     private ChangeAccess changesOn(LiveNode node) {
-        return new ChangeTails(node.router, assignments, node.kit.system().executionContext(), node.replicas.resources().heap());
+        return new ChangeTails(
+                node.router,
+                assignments,
+                node.kit.system().executionContext(),
+                node.replicas.resources().heap());
     }
 
     /** Uses up the bandwidth of the next minutes. */

@@ -65,9 +65,8 @@ class LaneInvariantsTest {
         assertBroken("2 outcomes for a batch of 1 writes");
         assertThat(inFlight.getNow(null)).isInstanceOf(WriteReply.Unknown.class);
         assertThat(queued.getNow(null))
-                .isInstanceOfSatisfying(
-                        Rejection.class,
-                        rejection -> assertThat(rejection.reason()).isEqualTo(ErrorReason.INTERNAL));
+                .isInstanceOfSatisfying(Rejection.class, rejection -> assertThat(rejection.reason())
+                        .isEqualTo(ErrorReason.INTERNAL));
         assertThat(sent).isEmpty();
     }
 
@@ -115,8 +114,8 @@ class LaneInvariantsTest {
         var blocked = new CompletableFuture<WriteReply>();
         lanes.await(Write.toKeys(FIRST, 0, Commands.write("blpop", "k", 0)), deadline(), blocked::complete);
         var registration = sent.remove();
-        var waiting = Outcome.newBuilder()
-                .setWaiting(Waiting.newBuilder().setEpoch(1).setSince(1));
+        var waiting =
+                Outcome.newBuilder().setWaiting(Waiting.newBuilder().setEpoch(1).setSince(1));
         registration.respond(new WriteReply.Done(waiting.build().toByteArray(), 1));
         assertThat(sent.remove().operation().hasPoll()).isTrue();
 

@@ -284,8 +284,7 @@ final class LaneLedger {
                         || world.time.nanos()
                                 <= Math.max(item.call.deadlineNanos, item.call.renewedNanos) + LATENESS_NANOS,
                 () -> item + " got its response late");
-        if (item.call.keepsTrying
-                && (reply instanceof WriteReply.Done || reply instanceof WriteReply.Ordered)) {
+        if (item.call.keepsTrying && (reply instanceof WriteReply.Done || reply instanceof WriteReply.Ordered)) {
             item.call.renewedNanos = world.time.nanos() + item.call.timeoutNanos;
         }
         boolean beganInQuiet = item.call.deadlineNanos > world.recoveredNanos();

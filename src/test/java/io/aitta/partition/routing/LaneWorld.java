@@ -65,6 +65,7 @@ final class LaneWorld {
 
     /** Whether lanes sometimes get a response that breaks their invariants, so that they must be replaced. */
     boolean breaksLanes;
+
     LaneJobs jobs;
 
     private final List<LaneNode> nodes = new ArrayList<>();

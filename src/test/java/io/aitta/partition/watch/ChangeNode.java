@@ -112,7 +112,12 @@ final class ChangeNode {
         replicas = node.replicas;
         var timeouts = new ChangeTails.Timeouts(
                 Duration.ofSeconds(1), Duration.ofMillis(20), unavailable, Duration.ofMillis(500));
-        access = new ChangeTails(node.router, cluster, kit.system().executionContext(), replicas.resources().heap(), timeouts);
+        access = new ChangeTails(
+                node.router,
+                cluster,
+                kit.system().executionContext(),
+                replicas.resources().heap(),
+                timeouts);
     }
 
     /** The first replica is the primary. */

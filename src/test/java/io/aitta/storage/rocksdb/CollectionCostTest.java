@@ -44,8 +44,7 @@ class CollectionCostTest {
     void open(@TempDir Path directory) throws RocksDBException {
         engine = Engine.open(directory, 32 << 20, 64 << 20, new Corruption());
         replica = RocksStore.open(engine, Duration.ofSeconds(5)).replica(new PartitionId("t", 1, 0));
-        evaluator =
-                new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
+        evaluator = new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
     }
 

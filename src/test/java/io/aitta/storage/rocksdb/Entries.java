@@ -16,7 +16,8 @@ public final class Entries {
 
     /** Evaluates operations as the store's next entry, without applying it. */
     public static Evaluator.Result evaluate(ReplicaStore store, long nowMillis, List<byte[]> operations) {
-        var result = new EvaluatorBuilder(store.rows(), store.applyState()).build()
+        var result = new EvaluatorBuilder(store.rows(), store.applyState())
+                .build()
                 .evaluate(operations, nowMillis, Long.MAX_VALUE);
         assertThat(result.bugs()).isEmpty();
         assertThat(result.outcomes()).hasSameSizeAs(operations);

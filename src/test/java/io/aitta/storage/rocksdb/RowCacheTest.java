@@ -161,8 +161,7 @@ class RowCacheTest {
         fill(replica, add, element, 1_000);
         store.flush();
         // One evaluator for all rounds, because a new one reads the sessions with an iterator.
-        var evaluator =
-                new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
+        var evaluator = new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
         long before = 0;
         for (int i = 0; i < 300; i++) {
             // The first reads earn the first load.

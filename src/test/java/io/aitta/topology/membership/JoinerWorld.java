@@ -261,7 +261,11 @@ final class JoinerWorld {
             var absent = machines.get(node.id().value());
             if (absent != machine && !reached.contains(absent)) {
                 var invitation = new IncomingCalls.Invitation(
-                        node.id(), new NodeId(machine.name), addressOf(machine.name), topology.clusterId(), hasMajority);
+                        node.id(),
+                        new NodeId(machine.name),
+                        addressOf(machine.name),
+                        topology.clusterId(),
+                        hasMajority);
                 send(run, addressOf(absent.name), to -> to.calls.invited(invitation));
             }
         }

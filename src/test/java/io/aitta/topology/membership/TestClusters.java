@@ -71,7 +71,14 @@ final class TestClusters {
                 .map(other -> other.message().getClusterEndpoint())
                 .toList();
         var settings = new Joiner.Settings(
-                new NodeId(node), addressOf(node), 7404, addressesOf(seeds), lastSeen, 20_000_000_000L, isToForce, true);
+                new NodeId(node),
+                addressOf(node),
+                7404,
+                addressesOf(seeds),
+                lastSeen,
+                20_000_000_000L,
+                isToForce,
+                true);
         var known = Optional.of(topology).filter(any -> !topology.clusterId().isEmpty());
         return new Joiner(settings, known.map(KnownCluster::of), topology, 1);
     }

@@ -92,7 +92,8 @@ public final class Sentinel {
     /** ROLE on the Sentinel port. */
     public static Plan role(Request request) {
         var routing = request.services.routing().now();
-        return Reply.lazy(() -> Reply.of(List.of(ReplicationView.SENTINEL_MODE, names(routing).toList())));
+        return Reply.lazy(() ->
+                Reply.of(List.of(ReplicationView.SENTINEL_MODE, names(routing).toList())));
     }
 
     /** The Sentinel section of INFO, which only the Sentinel port has. */

@@ -79,7 +79,9 @@ public final class SlowLogCommands {
         request.client
                 .collected()
                 .require(ENTRY_BYTES
-                        + 2L * SlowLogEntry.MAX_ARGUMENT_BYTES * command.arguments().size());
+                        + 2L
+                                * SlowLogEntry.MAX_ARGUMENT_BYTES
+                                * command.arguments().size());
         return Reply.of(List.of(
                 entry.id(),
                 entry.request().wallMillis() / 1000,

@@ -95,8 +95,7 @@ public record KeyspaceEvents(String flags) {
     }
 
     private static Iterable<String> eventsOf(Change change) {
-        return Iterables.concat(
-                change.getReplacesExpired() ? List.of(EXPIRED.text()) : List.of(), ownEventsOf(change));
+        return Iterables.concat(change.getReplacesExpired() ? List.of(EXPIRED.text()) : List.of(), ownEventsOf(change));
     }
 
     private static List<String> ownEventsOf(Change change) {

@@ -58,12 +58,7 @@ final class TableFeed {
 
     private volatile boolean isClosed;
 
-    TableFeed(
-            FeedAccess node,
-            Tasks tasks,
-            TableRoutes table,
-            PartitionFeed.Source source,
-            Listener listener) {
+    TableFeed(FeedAccess node, Tasks tasks, TableRoutes table, PartitionFeed.Source source, Listener listener) {
         this.node = node;
         this.tasks = tasks;
         this.source = source;

@@ -67,7 +67,8 @@ public final class BulkReads implements BulkReader {
         this.openScans = new OpenScans(settings.snapshots(), settings.keep(), System::nanoTime);
         this.executor = dispatcher;
         replicas.onRemoved(openScans::endAllOf);
-        replicas.resources().stalls().onChange(() -> replicas.all().forEach(replica -> replica.progress().notifyListeners()));
+        replicas.resources().stalls().onChange(() -> replicas.all()
+                .forEach(replica -> replica.progress().notifyListeners()));
         system.scheduler().scheduleWithFixedDelay(SWEEP, SWEEP, openScans::endUnused, dispatcher);
     }
 
@@ -127,7 +128,9 @@ public final class BulkReads implements BulkReader {
             return read.get();
         } catch (RuntimeException failure) {
             LOG.warn("A read of {} failed", replica.id(), failure);
-            return replica.reads().leavesReadsToPeers() ? Optional.empty() : Optional.of(replica.reads().unreadable(failure));
+            return replica.reads().leavesReadsToPeers()
+                    ? Optional.empty()
+                    : Optional.of(replica.reads().unreadable(failure));
         }
     }
 
@@ -182,7 +185,8 @@ public final class BulkReads implements BulkReader {
 
     private static Optional<BulkReply> scan(LocalReplica replica, ScanQuery query, ReadLevel level, Snapshot snapshot) {
         if (snapshot.view() == null) {
-            replica.reads().read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
+            replica.reads()
+                    .read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
                     .ifPresent(snapshot::opened);
         }
         var view = snapshot.view();
@@ -236,17 +240,19 @@ public final class BulkReads implements BulkReader {
     }
 
     private static Optional<BulkReply> count(LocalReplica replica, Query.Count query, ReadLevel level) {
-        return replica.reads().read(
-                level,
-                leased -> {
-                    var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
-                    // Check the slots after estimating, because a split may be applied at any time.
-                    return SlotRanges.of(replica.store().applyState())
-                                    .contains(query.selection().slots())
-                            ? new CountReply.Counted(estimate, replica.progress().newestIndex())
-                            : misrouted(replica, query.selection());
-                },
-                unused -> {});
+        return replica.reads()
+                .read(
+                        level,
+                        leased -> {
+                            var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
+                            // Check the slots after estimating, because a split may be applied at any time.
+                            return SlotRanges.of(replica.store().applyState())
+                                            .contains(query.selection().slots())
+                                    ? new CountReply.Counted(
+                                            estimate, replica.progress().newestIndex())
+                                    : misrouted(replica, query.selection());
+                        },
+                        unused -> {});
     }
 
     // ---- changes ------------------------------------------------------------------------------------------------

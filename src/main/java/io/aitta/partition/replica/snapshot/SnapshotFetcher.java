@@ -212,8 +212,7 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
      */
     private void pace(int deltaBytes) {
         long nowNanos = clock.nanos();
-        long waitNanos = Math.max(
-                limits.fetching.nanosAfter(deltaBytes, nowNanos), pacer.delayNanos(nowNanos));
+        long waitNanos = Math.max(limits.fetching.nanosAfter(deltaBytes, nowNanos), pacer.delayNanos(nowNanos));
         if (waitNanos > 0) {
             timers.startSingleTimer(Signal.MAY_REQUEST, Duration.ofNanos(waitNanos));
         } else {
@@ -330,7 +329,9 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     }
 
     private Behavior<Command> onCorruptChunk(RuntimeException evidence) {
-        getContext().getLog().warn("A corrupt chunk of {} came from {}: {}", target.id(), source, evidence.getMessage());
+        getContext()
+                .getLog()
+                .warn("A corrupt chunk of {} came from {}: {}", target.id(), source, evidence.getMessage());
         return interrupt("its chunks are corrupt", 0);
     }
 

@@ -25,7 +25,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Scripts as the primary runs them. */
 class ScriptEngineTest {
-    private final Evaluator evaluator = new EvaluatorBuilder(new MemoryState(), ApplyStateRecord.getDefaultInstance()).build();
+    private final Evaluator evaluator =
+            new EvaluatorBuilder(new MemoryState(), ApplyStateRecord.getDefaultInstance()).build();
     private final TableSettings.Builder table = TableSettings.newBuilder()
             .setMaxKeyBytes(100)
             .setMaxNameBytes(100)

@@ -303,13 +303,11 @@ class ChangeLogTest {
             state.evolve(new BinlogEvent.HistoryTrimmed(LogIndex.ZERO, i));
         }
         var history = state.history();
-        assertThat(SnapshotHistory.after(history, 1_000, 1L << 40, 0))
-                .isEqualTo(984);
+        assertThat(SnapshotHistory.after(history, 1_000, 1L << 40, 0)).isEqualTo(984);
         assertThat(SnapshotHistory.after(history, 1_000, 600 << 20, 501))
                 .as("the index before the chunk that has entry 501")
                 .isEqualTo(489);
-        assertThat(SnapshotHistory.after(history, 1_000, 400 << 20, 501))
-                .isEqualTo(984);
+        assertThat(SnapshotHistory.after(history, 1_000, 400 << 20, 501)).isEqualTo(984);
     }
 
     @Test

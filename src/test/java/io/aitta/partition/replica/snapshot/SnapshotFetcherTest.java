@@ -209,7 +209,8 @@ class SnapshotFetcherTest {
     /** Copies {@link #P} to a store, and returns when the fetch has stopped. */
     private ReplicaLog.Fetched fetch(RocksStore target) {
         replica(from, replicasOfSender);
-        var server = KIT.spawn(SnapshotServer.create(replicasOfSender::get, replicasOfSender.resources(), new SnapshotLimits(1, 0)));
+        var server = KIT.spawn(
+                SnapshotServer.create(replicasOfSender::get, replicasOfSender.resources(), new SnapshotLimits(1, 0)));
         connect();
         SnapshotTransport.start(sender, new FakeHealth(), server::tell);
         var health = FakeHealth.where(node -> isReachable.getAsBoolean());

@@ -187,7 +187,8 @@ class SnapshotServerTest {
     @Test
     void aRowThatIsLargerThanAChunkUsesUpTheFollowingRequests() {
         KIT.stop(server);
-        server = KIT.spawn(SnapshotServer.create(replicas::get, replicas.resources(), new SnapshotLimits(1, 0, 1_000, Duration.ofSeconds(5))));
+        server = KIT.spawn(SnapshotServer.create(
+                replicas::get, replicas.resources(), new SnapshotLimits(1, 0, 1_000, Duration.ofSeconds(5))));
         int bytes = ((Chunk) ask(1, null)).rows().rows().length;
         assertThat(bytes).isGreaterThan(3_000);
         for (int i = 1; i < bytes / 1_000; i++) {

@@ -23,7 +23,8 @@ class SpareBandwidthTest {
 
     private final LocalReplicas replicas = FakeReplicas.node(new NodeClock(() -> now / 1_000_000, () -> now));
     private final Queue<Runnable> probes = new ArrayDeque<>();
-    private final SpareBandwidth spare = new SpareBandwidth(new ClientDelays(replicas.resources(), () -> commitNanos, probes::add));
+    private final SpareBandwidth spare =
+            new SpareBandwidth(new ClientDelays(replicas.resources(), () -> commitNanos, probes::add));
 
     @Test
     void withoutClientsASlowDiskDoesNotLowerTheRate() {

@@ -245,6 +245,9 @@ final class LanePrimary {
                     .map(operation -> decode(operation).hasPutBack() ? Commands.write("lpop", "none{a}") : operation)
                     .toList();
         } else if (world.planted == LaneBug.PUT_BACK_IS_REPEATED
+                // Without its stamp, a conditional batch would also lose its condition, which is another bug.
+                && stamp != null
+                && stamp.getAcknowledgedBelow() == stamp.getSequence()
                 && operations.stream().allMatch(operation -> decode(operation).hasPutBack())) {
             stamp = null;
         }

@@ -48,7 +48,7 @@ class LaneSimulationTest {
         return switch (planted) {
             case PREFIX_TOO_SHORT, PREFIX_TOO_LONG -> 1;
             case PUT_BACK_IS_DROPPED, DEFERRED_WRITE_IS_OVERTAKEN, DEFERRED_BATCH_COUNTS_AS_COMPLETE -> 3;
-            case TIMEOUT_CROSSES_POP -> 8;
+            case WAITER_SERVED_TWICE, TIMEOUT_CROSSES_POP -> 8;
             case MISROUTED_BATCH_COUNTS_AS_COMPLETE -> 19;
             case POPS_FOR_SILENT_NODE -> 22;
             default -> 2;

@@ -129,6 +129,10 @@ final class LaneWorld {
         pass(4_000);
         check(attempts == attemptsBefore, () -> "the lanes do not fall silent");
         ledger.checkResponses();
+        if (workerNodes.get(1).isDead()) {
+            // Unless a job has reached its waiters, only the failure detector tells the primaries of the death.
+            primaries.values().forEach(primary -> primary.forgetWaitersOf(LaneJobs.MORTAL_NODE));
+        }
         if (!isDropped) {
             primaries.values().forEach(LanePrimary::checkAtRest);
         }

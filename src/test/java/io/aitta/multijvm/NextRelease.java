@@ -30,12 +30,12 @@ final class NextRelease {
             new Edit("common/Release", '"' + Release.CURRENT.name() + "\", ", '"' + NAME + "\", "),
             new Edit("common/Feature", "public enum Feature {", "$0 NEXT(" + VERSION + "),"),
             new Edit(
-                    "kv/redis/DataCommands",
-                    "ScriptCall.register(registry);",
+                    "kv/DataCommands",
+                    "ScriptCall.register(REGISTRY);",
                     """
                     $0
-                    registry.since(Feature.NEXT).add("%s", 2, GROW, Keys.ONE,
-                            call -> keys -> runNested(named("incr").with(call.from(1)), call.table(), keys));
+                    REGISTRY.since(Feature.NEXT).add("%s", 2, GROW, Keys.ONE,
+                            call -> keys -> named("incr").runNested(named("incr").with(call.from(1)), call.table(), keys));
                     """
                             .formatted(COMMAND)),
             new Edit(

@@ -62,14 +62,23 @@ class MoveFaultsSimulationTest {
     }
 
     private record Fault(MigrationPhase step, Victim victim, Source source, Away away, long seed) {
-        /** The outcomes that are allowed. A move is undone only on request, or if its target is away for too long. */
-        Set<Move.Outcome> outcomes() {
+        /**
+         * The outcomes that are allowed. A move is undone only on request, or if its target is away for too long.
+         *
+         * @param isVictimAway whether the move has ended before the victim was restarted
+         */
+        Set<Move.Outcome> outcomes(boolean isVictimAway) {
             boolean isHopeless = victim == Victim.TARGET && away == Away.LONGER_THAN_A_MOVE_WAITS;
             return switch (step) {
                 case MIGRATION_PHASE_ROLLING_BACK -> EnumSet.of(Move.Outcome.CANCELLED, Move.Outcome.FAILED);
                 // The removal of the old replica may be requested before anybody notices that the new one is away.
                 case MIGRATION_PHASE_PRIMARY_TRANSFER, MIGRATION_PHASE_LEAVING ->
                     isHopeless ? EnumSet.of(Move.Outcome.DONE, Move.Outcome.FAILED) : EnumSet.of(Move.Outcome.DONE);
+                // The same holds for the promotion of a target that had just caught up. The move does not wait then.
+                case MIGRATION_PHASE_CATCHING_UP ->
+                    isHopeless && isVictimAway
+                            ? EnumSet.of(Move.Outcome.DONE, Move.Outcome.FAILED)
+                            : EnumSet.of(isHopeless ? Move.Outcome.FAILED : Move.Outcome.DONE);
                 default -> EnumSet.of(isHopeless ? Move.Outcome.FAILED : Move.Outcome.DONE);
             };
         }
@@ -158,7 +167,7 @@ class MoveFaultsSimulationTest {
             world.scheduler.after(fault.away.nanos, victim::restart);
             world.runUntil("the move ends", () -> step().isEmpty());
             var outcome = world.topology().moves().ended(id).orElseThrow().outcome();
-            assertThat(outcome).isIn(fault.outcomes());
+            assertThat(outcome).isIn(fault.outcomes(!victim.isRunning()));
             var wanted = new HashSet<>(before);
             if (outcome == Move.Outcome.DONE) {
                 wanted.remove(source);

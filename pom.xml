@@ -665,6 +665,7 @@
         <aitta.tests>timing</aitta.tests>
         <aitta.its>timing</aitta.its>
         <aitta.timing>true</aitta.timing>
+        <aitta.excluded>unused</aitta.excluded>
       </properties>
     </profile>
     <profile>

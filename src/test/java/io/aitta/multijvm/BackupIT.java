@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.Tier;
 import io.aitta.backup.BackupCreator;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupSource;
@@ -110,7 +111,7 @@ class BackupIT {
         }
         stage.say("nothing is left of the cluster");
 
-        var another = stage.shared(Cluster.Plan.of(3));
+        var another = stage.shared(Cluster.Plan.of(Tier.amount(1, 3)));
         restore(another);
         assertThat(another.partitionsOf(TABLE)).isEqualTo(5);
         findAll(another, beforeBackup);

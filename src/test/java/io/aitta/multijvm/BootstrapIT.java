@@ -20,6 +20,7 @@ class BootstrapIT {
     final Stage stage = new Stage();
 
     @Test
+    @Tag("nightly")
     void seedsThatEachListThemselvesFirstBootstrapOneCluster() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(3));
         var n1 = cluster.node(1);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.LiveFiles;
+import io.aitta.Tier;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Dropping a table frees its disk space, in the store and in the binlog. */
 @Timeout(360)
 class DropTableIT {
+    private static final int NODES = Tier.amount(2, 3);
     private static final int VALUE_BYTES = 64 << 10;
     private static final int ENTRIES_AT_ONCE = 32;
     private static final int REQUESTS = 30;
@@ -29,14 +31,14 @@ class DropTableIT {
 
     @Test
     void theSpaceOfADroppedTableIsReclaimedOnEveryNode() {
-        var cluster = stage.cluster(Cluster.Plan.of(3).with("aitta.journal.compact-above=4 MiB"))
+        var cluster = stage.cluster(Cluster.Plan.of(NODES).with("aitta.journal.compact-above=4 MiB"))
                 .start();
         var client = cluster.client(Duration.ofSeconds(30));
         client.admin()
                 .createTable(CreateTableRequest.newBuilder()
                         .setName("large")
                         .setPartitions(8)
-                        .setReplicas(3)
+                        .setReplicas(NODES)
                         .build());
         var before = cluster.nodes().stream().map(NodeProcess::diskBytes).toList();
         var table = client.table("large");

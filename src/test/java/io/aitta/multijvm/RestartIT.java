@@ -34,6 +34,7 @@ class RestartIT {
     }
 
     @Test
+    @Tag("nightly")
     void aSingleNodeKeepsItsDataOverRestartsAndLaterIsJoinedByOthers() {
         var cluster = stage.cluster(Cluster.Plan.of(1)).start();
         var first = cluster.node(1);

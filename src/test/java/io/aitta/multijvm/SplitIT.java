@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A table grows from 1 to 64 partitions while {@link Load} uses and watches it. */
+/** A table grows from 1 to 16 partitions, at night to 64, while {@link Load} uses and watches it. */
 @Timeout(600)
 @Tag("shared")
 @Tag("timing")
@@ -50,7 +50,7 @@ class SplitIT {
             stage.say(
                     "without a split, the slowest request took %d ms",
                     load.takeSlowest().toMillis());
-            for (int partitions = 2; partitions <= 64; partitions *= 2) {
+            for (int partitions = 2; partitions <= Tier.amount(16, 64); partitions *= 2) {
                 split(partitions);
                 awaitPartitions(partitions, load);
                 stage.say(

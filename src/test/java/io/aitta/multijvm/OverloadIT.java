@@ -17,8 +17,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("timing")
 class OverloadIT {
     /** The full trial: {@code mvn verify -Pslow,nightly -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */
-    private static final Duration LENGTH =
-            Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", 30));
+    private static final Duration LENGTH = Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", 30));
 
     private static final int HOGS = 4 * Runtime.getRuntime().availableProcessors();
 

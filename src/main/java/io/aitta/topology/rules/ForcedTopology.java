@@ -35,6 +35,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -331,12 +332,19 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
             return departed;
         }
         // A child with a higher number is known, so some other partition split earlier. It is not known which one, and
-        // any partition will do to fill the gap in the numbers.
+        // any partition will do to fill the gap in the numbers. If every partition has a later child, any bucket
+        // outside
+        // those children will do. There is such a bucket: the missing child began before the later ones were split off.
         return Optional.of(partitions.stream()
                 .map(PartitionInfo::slots)
                 .filter(range -> Halving.buckets(range) > 1 && later.stream().noneMatch(range::overlaps))
                 .min(Halving.WIDEST_FIRST)
                 .map(range -> Halving.upperHalf(range).first())
+                .or(() -> IntStream.range(0, KeyHash.BUCKETS)
+                        .mapToObj(bucket -> bucket * KeyHash.SLOTS_PER_BUCKET)
+                        .filter(slot -> !starts.contains(slot))
+                        .filter(slot -> later.stream().noneMatch(range -> range.contains(slot)))
+                        .findFirst())
                 .orElseThrow(() -> contradiction(partitions)));
     }
 

@@ -98,33 +98,38 @@ class ForcedTopologyTest {
     /** The topology and each replica stop at their own points of a random series of splits, and any replica may be missing. */
     @Test
     void everySlotThatTheSurvivorHasIsKeptHoweverFarItsTopologyIsBehind() {
-        Seeds.each(200, seed -> {
-            var random = new Random(seed);
-            var history = new ArrayList<>(List.of(cluster.topology()));
-            for (int i = 0; i < 5; i++) {
-                var next = history.get(i).toBuilder();
-                next.split(t(random.nextInt(2 + i)));
-                history.add(next.build());
-            }
-            var slots = new HashMap<PartitionId, SlotRange>();
-            for (int number = 0; number < 7; number++) {
-                var id = t(number);
-                var then = history.get(random.nextInt(history.size())).partition(id);
-                then.ifPresent(partition -> slots.put(id, partition.slots()));
-            }
+        Seeds.each(Integer.getInteger("aitta.forced.seeds", 200), this::forceAfterRandomSplits);
+    }
 
-            var forced = force(history.get(random.nextInt(history.size())), slots);
+    /** In this history, a child is unknown, and each known partition has split again later. */
+    @Test
+    void aMissingChildIsInventedEvenIfEveryPartitionHasALaterChild() {
+        forceAfterRandomSplits(527_328_522);
+    }
 
-            assertThat(forced.sources())
-                    .as("seed " + seed)
-                    .containsKeys(slots.keySet().toArray(PartitionId[]::new));
-            forced.sources().forEach((id, source) -> assertThat(slots.get(source.partition())
-                            .contains(forced.topology()
-                                    .partition(id)
-                                    .orElseThrow()
-                                    .slots()))
-                    .isTrue());
-        });
+    private void forceAfterRandomSplits(long seed) {
+        var random = new Random(seed);
+        var history = new ArrayList<>(List.of(cluster.topology()));
+        for (int i = 0; i < 5; i++) {
+            var next = history.get(i).toBuilder();
+            next.split(t(random.nextInt(2 + i)));
+            history.add(next.build());
+        }
+        var slots = new HashMap<PartitionId, SlotRange>();
+        for (int number = 0; number < 7; number++) {
+            var id = t(number);
+            var then = history.get(random.nextInt(history.size())).partition(id);
+            then.ifPresent(partition -> slots.put(id, partition.slots()));
+        }
+
+        var forced = force(history.get(random.nextInt(history.size())), slots);
+
+        assertThat(forced.sources())
+                .as("seed " + seed)
+                .containsKeys(slots.keySet().toArray(PartitionId[]::new));
+        forced.sources().forEach((id, source) -> assertThat(slots.get(source.partition())
+                        .contains(forced.topology().partition(id).orElseThrow().slots()))
+                .isTrue());
     }
 
     @Test

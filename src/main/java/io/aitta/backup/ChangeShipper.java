@@ -8,7 +8,6 @@ import io.aitta.backup.LogBatch.Checkpoint;
 import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.LogBatch.Header;
 import io.aitta.backup.LogBatch.LoggedTable;
-import io.aitta.backup.LogBatch.Position;
 import io.aitta.backup.LogBatch.Stream;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
@@ -17,6 +16,7 @@ import io.aitta.backup.PartitionPoller.Id;
 import io.aitta.backup.PartitionPoller.Request;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.BinlogCursor.Position;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -184,8 +184,7 @@ final class ChangeShipper implements AutoCloseable {
             var positions = requireNonNull(tables.get(stream.table())).positions();
             positions.put(stream.partition(), stream.end());
             stream.splits()
-                    .forEach((child, index) -> positions.put(
-                            child, new Position(index, stream.end().term())));
+                    .forEach((child, index) -> positions.put(child, stream.end().ofChild(index)));
         }
         if (header.checkpoint().isPresent()) {
             logBytesBeforeGroup = header.bytesBefore();

@@ -4,6 +4,7 @@ import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.proto.v1.Event;
+import io.aitta.transfer.BinlogCursor.Position;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -29,9 +30,6 @@ import java.util.zip.CRC32C;
 public final class LogBatch {
     private static final byte[] MAGIC = "AITTALG1".getBytes(StandardCharsets.US_ASCII);
     private static final int PREFIX_BYTES = MAGIC.length + 4 * Integer.BYTES;
-
-    /** A position in the binlog of a partition. The term only serves to notice a forced recovery. */
-    public record Position(long index, long term) {}
 
     /**
      * A table that the log follows.

@@ -3,14 +3,11 @@ package io.aitta.backup;
 import com.google.common.base.Throwables;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
-import io.aitta.backup.LogBatch.Position;
 import io.aitta.backup.LogBatch.Stream;
 import io.aitta.client.AittaException;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
-import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Partition;
@@ -18,6 +15,8 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.raft.Term;
+import io.aitta.transfer.BinlogCursor;
+import io.aitta.transfer.BinlogCursor.Position;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
@@ -221,49 +220,31 @@ final class PartitionPoller implements AutoCloseable {
     }
 
     private Outcome read(Request wanted, long maxBytes) throws IOException {
-        var request = request(wanted.table(), wanted.partition(), maxBytes)
-                .setAfter(BackupPosition.newBuilder()
-                        .setTableEpoch(wanted.table().getCreatedEpoch())
-                        .setIndex(wanted.after().index())
-                        .setTerm(wanted.after().term()));
+        Table table = wanted.table();
+        var cursor = new BinlogCursor(table.getName(), table.getCreatedEpoch(), wanted.partition(), wanted.after());
         Duration timeout = Objects.requireNonNullElse(longerTimeouts.remove(wanted.id()), TIMEOUT);
-        try (var reading = source.read(wanted.table(), request.build())) {
-            BackupBegin begin = reading.next(timeout).getBegin();
-            if (begin.getTableEpoch() != wanted.table().getCreatedEpoch()) {
-                // The table was dropped and created again, which the next topology shows.
-                return new Failed();
+        var frames = new ByteArrayOutputStream();
+        var lastMillis = new AtomicLong();
+        try (var reading = source.read(table, cursor.request(maxBytes).build())) {
+            var outcome = cursor.read(() -> reading.next(timeout), events -> {
+                frames.write(EventFrames.encode(events));
+                lastMillis.set(events.getEvents(events.getEventsCount() - 1).getTimestampMillis());
+            });
+            if (outcome instanceof BinlogCursor.Advanced read) {
+                return new Changes(
+                        new Stream(table.getName(), wanted.partition(), read.end(), read.splits(), frames.size()),
+                        frames.toByteArray(),
+                        read.isCutOff() ? OptionalLong.of(lastMillis.get()) : OptionalLong.empty());
             }
-            return begin.getWhole() ? new Lost() : changes(wanted, reading, timeout);
+            // If the table was dropped and created again, the next topology shows it.
+            return outcome instanceof BinlogCursor.Lost ? new Lost() : new Failed();
         } catch (AittaException e) {
             if (e.reason() == ErrorReason.DEADLINE_EXCEEDED) {
                 longerTimeouts.put(wanted.id(), Comparators.min(timeout.multipliedBy(2), MAX_TIMEOUT));
             }
-            warn(wanted.table(), e);
+            warn(table, e);
             return new Failed();
         }
-    }
-
-    private static Changes changes(Request wanted, BackupSource.Reading reading, Duration timeout) throws IOException {
-        var frames = new ByteArrayOutputStream();
-        long lastMillis = 0;
-        BackupRecord record = reading.next(timeout);
-        for (; !record.hasEnd(); record = reading.next(timeout)) {
-            var events = record.getEvents();
-            if (events.getEventsCount() > 0) {
-                frames.write(EventFrames.encode(events));
-                lastMillis = events.getEvents(events.getEventsCount() - 1).getTimestampMillis();
-            }
-        }
-        BackupEnd end = record.getEnd();
-        long index = end.hasLastIndex() ? end.getLastIndex() : end.getPosition().getIndex();
-        var stream = new Stream(
-                wanted.table().getName(),
-                wanted.partition(),
-                new Position(index, end.getPosition().getTerm()),
-                new TreeMap<>(end.getSplitsMap()),
-                frames.size());
-        return new Changes(
-                stream, frames.toByteArray(), end.hasLastIndex() ? OptionalLong.of(lastMillis) : OptionalLong.empty());
     }
 
     /** Returns the current positions of all partitions of each table, except of tables that cannot be read now. */
@@ -292,10 +273,7 @@ final class PartitionPoller implements AutoCloseable {
                 if (end.getPosition().getTableEpoch() != table.getCreatedEpoch()) {
                     return Optional.empty();
                 }
-                positions.put(
-                        partition,
-                        new Position(
-                                end.getPosition().getIndex(), end.getPosition().getTerm()));
+                positions.put(partition, Position.of(end));
                 slots.put(partition, new SlotRange(end.getFirstSlot(), end.getLastSlot()));
             } catch (AittaException e) {
                 warn(table, e);

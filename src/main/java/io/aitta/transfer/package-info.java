@@ -12,5 +12,8 @@
  *   export redis://   PartitionRows -&gt; RedisDatabase
  *   restore           BackupRows    -&gt; RestoreTarget
  * </pre>
+ *
+ * <p>The tools that follow a table, the continuous backup and the export to Redis, read its binlogs with a
+ * {@link io.aitta.transfer.BinlogCursor}.
  */
 package io.aitta.transfer;

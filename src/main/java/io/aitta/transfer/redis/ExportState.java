@@ -4,7 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.BackupEnd;
-import io.aitta.proto.v1.BackupPosition;
+import io.aitta.transfer.BinlogCursor;
+import io.aitta.transfer.BinlogCursor.Position;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -29,19 +30,13 @@ record ExportState(
         int nextSlot,
         Map<Integer, Position> positions,
         long rows) {
-    record Position(long index, long term) {}
-
     boolean hasAllSlots() {
         return nextSlot == KeyHash.SLOTS;
     }
 
-    BackupPosition positionOf(int partition) {
+    BinlogCursor cursorOf(int partition) {
         var position = requireNonNull(positions.get(partition), "the partition has not been copied");
-        return BackupPosition.newBuilder()
-                .setTableEpoch(tableEpoch)
-                .setIndex(position.index)
-                .setTerm(position.term)
-                .build();
+        return new BinlogCursor(table, tableEpoch, partition, position);
     }
 
     ExportState inSession(String next) {
@@ -50,23 +45,21 @@ record ExportState(
 
     /** Returns the state after the copy of the next partition, whose first slot is {@code nextSlot}. */
     ExportState afterCopy(int partition, BackupEnd end, long keys) {
-        return after(partition, end, end.getLastSlot() + 1, keys);
+        return after(partition, Position.of(end), Map.of(), end.getLastSlot() + 1, keys);
     }
 
     /**
      * Returns the state after a batch of changes of a partition. If the batch has a split, the child is followed from
      * the split's log entry on.
      */
-    ExportState afterChanges(int partition, BackupEnd end, long changes) {
-        return after(partition, end, nextSlot, changes);
+    ExportState afterChanges(int partition, BinlogCursor.Advanced read, long changes) {
+        return after(partition, read.end(), read.splits(), nextSlot, changes);
     }
 
-    private ExportState after(int partition, BackupEnd end, int slot, long moreRows) {
-        long term = end.getPosition().getTerm();
-        long index = end.hasLastIndex() ? end.getLastIndex() : end.getPosition().getIndex();
+    private ExportState after(int partition, Position end, Map<Integer, Long> splits, int slot, long moreRows) {
         var next = new TreeMap<>(positions);
-        next.put(partition, new Position(index, term));
-        end.getSplitsMap().forEach((child, splitIndex) -> next.putIfAbsent(child, new Position(splitIndex, term)));
+        next.put(partition, end);
+        splits.forEach((child, splitIndex) -> next.putIfAbsent(child, end.ofChild(splitIndex)));
         return new ExportState(clusterId, table, tableEpoch, session, follows, slot, next, rows + moreRows);
     }
 }

@@ -26,6 +26,7 @@ import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.BinlogCursor;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
 import java.io.IOException;
@@ -418,39 +419,41 @@ public final class RedisExporter {
         while (!partitions.isEmpty()) {
             int partition = partitions.remove();
             long untilIndex = 0;
-            BackupEnd end;
+            BinlogCursor.Advanced read;
             do {
-                end = followSome(partition, untilIndex);
-                partitions.addAll(end.getSplitsMap().keySet());
-                untilIndex = untilIndex == 0 ? end.getPosition().getIndex() : untilIndex;
-                if (end.hasLastIndex() && state().hasAllSlots()) {
+                read = followSome(partition, untilIndex);
+                partitions.addAll(read.splits().keySet());
+                untilIndex = untilIndex == 0 ? read.headIndex() : untilIndex;
+                if (read.isCutOff() && state().hasAllSlots()) {
                     listener.followed(state().rows(), lag());
                 }
-            } while (state().positionOf(partition).getIndex() < untilIndex);
+            } while (read.end().index() < untilIndex);
         }
     }
 
     /** Applies the next batch of a partition's changes, which consists of whole log entries. */
-    private BackupEnd followSome(int partition, long untilIndex) throws IOException {
-        var request = request(partition)
-                .setAfter(state().positionOf(partition))
+    private BinlogCursor.Advanced followSome(int partition, long untilIndex) throws IOException {
+        var cursor = state().cursorOf(partition);
+        var request = cursor.request(RedisDatabase.BATCH_BYTES)
                 .setUntilIndex(untilIndex)
-                .setMaxBytes(RedisDatabase.BATCH_BYTES)
                 .setWithCommands(true);
         var changes = new ArrayList<Event>();
-        BackupRecord record;
+        BinlogCursor.Outcome outcome;
         try (var stream = client.readPartition(request.build())) {
-            if (beginOf(stream).getWhole()) {
-                throw new TransferFailure("partition " + partition + " no longer has the changes that Redis lacks,"
-                        + " because its binlog is too short (aitta.replication.retention-size) or it went through a"
-                        + " forced recovery" + RedisDatabase.START_AGAIN);
-            }
-            for (record = next(stream); !record.hasEnd(); record = next(stream)) {
-                changes.addAll(record.getEvents().getEventsList());
-                bytes += record.getEvents().getSerializedSize();
-            }
+            outcome = cursor.read(() -> next(stream), events -> {
+                changes.addAll(events.getEventsList());
+                bytes += events.getSerializedSize();
+            });
         }
-        var next = state().afterChanges(partition, record.getEnd(), changes.size());
+        if (outcome instanceof BinlogCursor.TableReplaced) {
+            throw tableReplaced();
+        }
+        if (!(outcome instanceof BinlogCursor.Advanced read)) {
+            throw new TransferFailure("partition " + partition + " no longer has the changes that Redis lacks,"
+                    + " because its binlog is too short (aitta.replication.retention-size) or it went through a"
+                    + " forced recovery" + RedisDatabase.START_AGAIN);
+        }
+        var next = state().afterChanges(partition, read, changes.size());
         if (!next.equals(state)) {
             if (!changes.stream().allMatch(RedisExporter::isExpiry)) {
                 writtenNanos = System.nanoTime();
@@ -459,7 +462,7 @@ public final class RedisExporter {
             redis.commit(next).keySet().forEach(copiedAt::remove);
             state = next;
         }
-        return record.getEnd();
+        return read;
     }
 
     private static boolean isExpiry(Event change) {
@@ -533,10 +536,13 @@ public final class RedisExporter {
     private BackupBegin beginOf(PartitionStream stream) {
         var begin = next(stream).getBegin();
         if (begin.getTableEpoch() != state().tableEpoch()) {
-            throw new TransferFailure(
-                    "table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
+            throw tableReplaced();
         }
         return begin;
+    }
+
+    private TransferFailure tableReplaced() {
+        return new TransferFailure("table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
     }
 
     private BackupRecord next(PartitionStream stream) {

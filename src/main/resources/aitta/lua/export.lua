@@ -1,8 +1,8 @@
 -- Runs in the Redis server to which `aitta export` writes, not in Aitta. See RedisDatabase and RedisEdits.
 --
 -- KEYS: the export's state, and the set of keys that must be copied again.
--- ARGV: the expected state, the next state, and for each edit: the key, its expiry time or 0, the number of commands or -1 to
--- copy the key again, and for each command the number of its words and these words.
+-- ARGV: the expected state, the next state or '' to end the export, and for each edit: the key, its expiry time or 0, the number
+-- of commands or -1 to copy the key again, and for each command the number of its words and these words.
 -- Returns nil if the state is another one. Otherwise, each key that was added to the set, followed by the reason.
 
 if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then
@@ -14,9 +14,23 @@ redis.call('SET', KEYS[1], 'interrupted')
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
+-- Inserts an item before the item at an index. LINSERT finds its place by value, and the marker is a value that no list has.
+local function insert(key, index, item, marker)
+  local successor = redis.call('LINDEX', key, index)
+  redis.call('LSET', key, index, marker)
+  redis.call('LINSERT', key, 'AFTER', marker, successor)
+  redis.call('LSET', key, index, item)
+end
+
 -- Runs a command. Returns nil if it had its effect, and otherwise the reason.
 local function run(first, last)
   local name = ARGV[first]
+  if name == 'INSERT' then
+    return insert(unpack(ARGV, first + 1, last))
+  elseif name == 'RENAME' and redis.call('EXISTS', ARGV[first + 1]) == 0 then
+    -- All fields of a staged hash have expired.
+    return nil
+  end
   local reply = redis.pcall(unpack(ARGV, first, last))
   if type(reply) == 'table' and reply.err then
     if reply.err:sub(1, 9) == 'BUSYGROUP' then
@@ -57,5 +71,9 @@ while at <= #ARGV do
   end
 end
 
-redis.call('SET', KEYS[1], ARGV[2])
+if ARGV[2] == '' then
+  redis.call('DEL', KEYS[1], KEYS[2])
+else
+  redis.call('SET', KEYS[1], ARGV[2])
+end
 return outdated

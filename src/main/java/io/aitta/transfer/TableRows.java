@@ -76,13 +76,19 @@ public record TableRows(
             return;
         }
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
+        readElements(commands, entry.key(), entry.type(), splitter::add);
+        splitter.flush();
+    }
+
+    /** Reads a collection in pages. A missing key has no elements. */
+    public static void readElements(
+            Function<List<ByteString>, RedisReply> commands, ByteString key, ValueType type, Consumer<Element> out) {
         var cursor = ByteString.EMPTY;
         do {
-            var part = commands.apply(Element.of("DUMPPART", entry.key(), ValueTypes.name(entry.type()), cursor)
-                    .items());
+            var part = commands.apply(
+                    Element.of("DUMPPART", key, ValueTypes.name(type), cursor).items());
             cursor = part.getElements(0).getText();
-            DumpCommands.elementsOf(part).forEach(splitter::add);
+            DumpCommands.elementsOf(part).forEach(out);
         } while (!cursor.isEmpty());
-        splitter.flush();
     }
 }

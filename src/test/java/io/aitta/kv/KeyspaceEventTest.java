@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.codec.ListIndexes;
 import io.aitta.kv.codec.RedisEdits;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.record.v1.Change;
@@ -89,6 +90,7 @@ class KeyspaceEventTest {
                 .build();
 
         assertThat(KeyspaceEvent.of("lshuffle")).isEqualTo(KeyspaceEvent.UNKNOWN);
-        assertThat(RedisEdits.of(List.of(change)).get(0).commands()).isEmpty();
+        assertThat(RedisEdits.of(List.of(change), new ListIndexes()).get(0).commands())
+                .isEmpty();
     }
 }

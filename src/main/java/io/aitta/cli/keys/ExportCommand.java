@@ -20,6 +20,7 @@ import io.aitta.transfer.Pump;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.TableRows;
 import io.aitta.transfer.redis.RedisExporter;
+import io.aitta.transfer.redis.RedisExporter.Check;
 import io.aitta.transfer.redis.RedisExporter.Mode;
 import io.aitta.transfer.redis.TransferFailure;
 import java.io.IOException;
@@ -48,16 +49,18 @@ import picocli.CommandLine.Option;
                     + "of Redis or Valkey (default: 0), which must be empty. The password can also be in "
                     + "REDISCLI_AUTH. Until the export is complete, the key aitta:export there records the progress.",
             "--follow then applies every later change, and shows the lag until Ctrl-C. To switch over, stop it and "
-                    + "the writers, run the command with --finish, and start the writers on Redis. See "
-                    + "docs/MOVING-DATA.md."
+                    + "the writers, run the command with --finish, and start the writers on Redis. --finish "
+                    + "compares all keys, and fails if any differ. See docs/MOVING-DATA.md."
         },
-        footerHeading = "JSON: {\"rows\",\"bytes\",\"complete\"}; with - only the rows are printed",
+        footerHeading = "JSON: {\"rows\",\"bytes\",\"complete\"}; with - only the rows are printed; with --verify "
+                + "{\"keys\",\"different\",\"changing\"}",
         footer = {
             "  aitta export backup.jsonl",
             "  aitta export backup.jsonl --resume",
             "  aitta -t users export users.csv --prefix user:",
             "  aitta export - --format csv | gzip > backup.csv.gz",
             "  aitta export redis://10.0.0.5:6379 --follow",
+            "  aitta export redis://10.0.0.5:6379 --verify",
             "  aitta export redis://10.0.0.5:6379 --finish"
         })
 final class ExportCommand extends CliCommand {
@@ -84,11 +87,24 @@ final class ExportCommand extends CliCommand {
             description = "End a --follow: resume it, and exit when Redis has everything and the writers have stopped.")
     private boolean finish;
 
+    @Option(
+            names = "--repair",
+            description = "With --follow or --finish: compare all keys, and overwrite or delete those in Redis that "
+                    + "differ from the table.")
+    private boolean repair;
+
+    @Mixin
+    private VerifyMixin verify;
+
     @Mixin
     private ReadMixin reads;
 
     @Override
     public Integer call() {
+        verify.check(transfer.isRedis(), finish);
+        if (repair && (!(follow || finish) || verify.isSkipped())) {
+            throw CommandException.badInput("--repair needs --follow or --finish, and no --skip-verify");
+        }
         if (transfer.isRedis()) {
             return new ToRedis().run();
         }
@@ -199,14 +215,23 @@ final class ExportCommand extends CliCommand {
             }
             var address = transfer.redisAddress(io().environment());
             var mode = finish ? Mode.FINISH : follow ? Mode.FOLLOW : Mode.COPY;
+            var check = repair ? Check.REPAIR : verify.isSkipped() ? Check.SKIP : Check.COMPARE;
             progress.start();
+            if (verify.isRequested()) {
+                return verify.run(
+                        address,
+                        () -> List.of(address.database().orElse(0)),
+                        database -> settings().table(),
+                        progress,
+                        "stop it, and continue with '--follow --resume --repair', which copies these keys again");
+            }
             if (mode != Mode.COPY) {
                 progress.enable();
             }
             var exporter =
                     new RedisExporter(client(), settings().table(), settings().timeout(), address, this);
             try (var interrupts = InterruptHandler.onCtrlC(exporter::stop)) {
-                return report(exporter.run(mode, transfer.resume()), mode);
+                return report(exporter.run(mode, transfer.resume(), check), mode);
             } catch (TransferFailure e) {
                 throw CommandException.rejected(e.getMessage());
             } catch (IOException e) {
@@ -231,6 +256,11 @@ final class ExportCommand extends CliCommand {
         @Override
         public void followed(long rows, String lag) {
             progress.update(0, 0, () -> String.format(Locale.ROOT, "%,d keys and changes  %s", rows, lag));
+        }
+
+        @Override
+        public void differs(ByteString key, String how) {
+            verify.list(settings().table(), key, how);
         }
 
         @Override

@@ -25,6 +25,7 @@ import io.aitta.transfer.Pump;
 import io.aitta.transfer.Pump.Failure;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.RowWriter;
+import io.aitta.transfer.redis.Comparison;
 import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
 import io.aitta.transfer.redis.RedisRows;
@@ -39,6 +40,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -64,7 +66,8 @@ import picocli.CommandLine.Option;
             "If the URL names any node of a Redis Cluster, --follow takes all its primaries, into a table that may be "
                     + "sharded. It continues after a failover there, and stops with an error if slots move."
         },
-        footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}; with --detach {\"tables\"}",
+        footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}; with --detach {\"tables\"}; "
+                + "with --verify {\"keys\",\"different\",\"changing\"}",
         footer = {
             "  aitta import backup.jsonl",
             "  aitta -t users import users.csv --on-error skip",
@@ -72,15 +75,21 @@ import picocli.CommandLine.Option;
             "  gunzip < backup.csv.gz | aitta import - --format csv --if-absent",
             "  aitta import redis://10.0.0.5:6379",
             "  aitta import redis://10.0.0.5:6379 --follow",
+            "  aitta import redis://10.0.0.5:6379 --verify",
             "  aitta import redis://10.0.0.5:6379 --finish",
             "  aitta -t sessions import rediss://reader:secret@cache.example.com/2 --resume"
         })
 final class ImportCommand extends CliCommand {
+    private static final String IMPORT_AGAIN = "flush the tables, and start again without --resume";
+
     @Mixin
     private TransferMixin transfer;
 
     @Mixin
     private ProgressMixin progress;
+
+    @Mixin
+    private VerifyMixin verify;
 
     @Option(
             names = "--on-error",
@@ -116,6 +125,7 @@ final class ImportCommand extends CliCommand {
     @Override
     public Integer call() {
         boolean resume = transfer.resume();
+        verify.check(transfer.isRedis(), finish);
         if (onError != null && !onError.equals("stop") && !onError.equals("skip")) {
             throw CommandException.badInput("--on-error is stop or skip, not " + Text.quote(onError));
         }
@@ -223,6 +233,9 @@ final class ImportCommand extends CliCommand {
 
         int run() {
             progress.start();
+            if (verify.isRequested()) {
+                return verify.run(address, this::databases, this::tableOf, progress, IMPORT_AGAIN);
+            }
             try {
                 if (detach) {
                     return detach();
@@ -284,6 +297,29 @@ final class ImportCommand extends CliCommand {
             var work = new LiveImport(address, this, file, "skip".equals(onError));
             try (var interrupts = InterruptHandler.onCtrlC(work::stop)) {
                 return finish ? work.finish() : work.run(transfer.resume());
+            }
+        }
+
+        private Set<Integer> databases() throws IOException {
+            var databases = Comparison.databasesOf(address);
+            if (databases.isEmpty()) {
+                databases.add(address.database().orElse(0));
+            }
+            return databases;
+        }
+
+        @Override
+        public void verify(Set<Integer> databases) throws IOException {
+            if (verify.isSkipped()) {
+                return;
+            }
+            var found = verify.compare(address, databases, this::tableOf, progress);
+            if (found.different() > 0) {
+                throw CommandException.rejected(found.describe() + ", so the import is not finished. If a client has"
+                        + " written to Redis meanwhile, stop it and repeat --finish. To accept the tables as they are,"
+                        + " use '--finish --skip-verify'. Otherwise " + IMPORT_AGAIN);
+            } else if (!found.isEqual()) {
+                throw CommandException.rejected("clients are writing to Redis again; stop them, and repeat --finish");
             }
         }
 

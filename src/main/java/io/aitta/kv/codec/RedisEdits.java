@@ -2,6 +2,7 @@ package io.aitta.kv.codec;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;
@@ -18,8 +19,8 @@ import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.FieldRange;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -41,6 +42,18 @@ public final class RedisEdits {
      */
     private static final int ELEMENTS_PER_COMMAND = 1_000;
 
+    /**
+     * A command of the export's script, not of Redis: {@code INSERT key index item marker} inserts an item into a list,
+     * before the item with that index.
+     */
+    private static final String INSERT = "INSERT";
+
+    /**
+     * Redis removes and inserts items of a list only by value. So the item at an index is first overwritten with this
+     * value, which no list has.
+     */
+    private static final String MARKER = "aitta:export:marker:6f1c0b7e92d44a35b8e1";
+
     private final ByteString key;
     private final List<Element> commands = new ArrayList<>();
 
@@ -53,22 +66,25 @@ public final class RedisEdits {
      *
      * @param changes of whole operations, in order, as {@code ReadPartition} sends them for {@code with_commands}. None
      *     may be the deletion of a range
+     * @param lists as of before the changes; they are updated
      */
-    public static List<RedisEdit> of(List<Event> changes) {
-        var edits = new ArrayList<RedisEdit>(changes.size());
+    public static List<RedisEdit> of(List<Event> changes, ListIndexes lists) {
+        // When an operation makes consecutive changes to one collection, only the last change has the metadata.
+        var laterMetadata = new ArrayDeque<ByteString>();
         var metadata = ByteString.EMPTY;
-        // Iterate backwards: when an operation makes consecutive changes to one collection, only the last change has
-        // the metadata.
         for (Event change : Lists.reverse(changes)) {
             metadata = change.getValue().isEmpty() ? metadata : change.getValue();
+            laterMetadata.push(metadata);
+        }
+        var edits = new ArrayList<RedisEdit>(changes.size());
+        for (Event change : changes) {
             var edit = new RedisEdits(change.getKey());
-            boolean isTranslated = edit.translate(change, metadata);
+            boolean isTranslated = edit.translate(change, laterMetadata.pop(), lists);
             edits.add(new RedisEdit(
                     change.getKey(),
                     expiresAtMillis(change),
                     isTranslated ? Optional.of(edit.commands) : Optional.empty()));
         }
-        Collections.reverse(edits);
         return edits;
     }
 
@@ -129,23 +145,29 @@ public final class RedisEdits {
      *
      * @param laterMetadata the metadata in this change or, if it has none, in the next change that has metadata
      */
-    private boolean translate(Event change, ByteString laterMetadata) {
+    private boolean translate(Event change, ByteString laterMetadata, ListIndexes lists) {
         switch (change.getKind()) {
-            case KIND_SET -> commands.add(Element.of("SET", key, change.getValue()));
-            case KIND_DELETE, KIND_EXPIRED -> commands.add(Element.of("UNLINK", key));
+            case KIND_SET -> {
+                lists.deleted(key);
+                commands.add(Element.of("SET", key, change.getValue()));
+            }
+            case KIND_DELETE, KIND_EXPIRED -> {
+                lists.deleted(key);
+                commands.add(Element.of("UNLINK", key));
+            }
             case KIND_EXPIRY_CHANGED -> {
                 commands.add(Element.of("EXISTS", key));
                 commands.add(Element.of("PERSIST", key));
             }
             case KIND_FIELDS_CHANGED -> {
-                return translateRows(change, laterMetadata);
+                return translateRows(change, laterMetadata, lists);
             }
             case KIND_RANGE_DELETED, KIND_PATCHED, KIND_UNSPECIFIED, UNRECOGNIZED -> throw unknown("kind of change");
         }
         return true;
     }
 
-    private boolean translateRows(Event change, ByteString laterMetadata) {
+    private boolean translateRows(Event change, ByteString laterMetadata, ListIndexes lists) {
         var type = change.getType();
         switch (type) {
             // The chunk with the last byte of a string always exists, so SETRANGE also produces the right length.
@@ -159,7 +181,7 @@ public final class RedisEdits {
             case VALUE_TYPE_SORTED_SET -> changeElements(change, "ZREM");
             case VALUE_TYPE_ARRAY -> changeArray(change);
             case VALUE_TYPE_LIST -> {
-                return changeList(withoutGeneration(change));
+                return changeList(withoutGeneration(change), lists);
             }
             case VALUE_TYPE_STREAM -> {
                 return StreamEdits.translate(
@@ -237,11 +259,68 @@ public final class RedisEdits {
 
     // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------
 
+    /** Translates a change of a list, or returns false if that needs an index which is not known. */
+    private boolean changeList(Event change, ListIndexes lists) {
+        boolean isTranslated = changeListWithoutIndex(change);
+        var known = lists.of(key);
+        if (known.isEmpty()) {
+            return isTranslated;
+        }
+        var index = known.get();
+        for (var range : change.getDeletedRangesList()) {
+            if (!isTranslated) {
+                trim(index.indexOf(range.getFrom()), index.indexOf(range.getTo()), index.size());
+            }
+            index.remove(range.getFrom(), range.getTo());
+        }
+        // Write before removing, so that the list is never empty, which would delete the key in Redis.
+        var removed = new ArrayList<ByteString>();
+        for (var row : change.getFieldsList()) {
+            if (row.hasValue()) {
+                if (!isTranslated) {
+                    writeItem(row, index);
+                }
+                index.add(row.getName());
+            } else if (index.contains(row.getName())) {
+                removed.add(row.getName());
+            }
+        }
+        if (!isTranslated && !removed.isEmpty()) {
+            removeItems(removed.stream().map(index::indexOf).toList(), index.size());
+        }
+        removed.forEach(name -> index.remove(name, Elements.after(name)));
+        lists.put(key, index);
+        return true;
+    }
+
+    private void trim(long from, long to, long size) {
+        Invariant.check(from == 0 || to == size, "items %d to %d are deleted as a range, but not at an end", from, to);
+        commands.add(from == 0 ? Element.of("LTRIM", key, to, -1) : Element.of("LTRIM", key, 0, from - 1));
+    }
+
+    private void writeItem(HashField row, ListIndex index) {
+        long at = index.indexOf(row.getName());
+        if (index.contains(row.getName())) {
+            commands.add(Element.of("LSET", key, at, row.getValue()));
+        } else if (at == 0 || at == index.size()) {
+            commands.add(Element.of(at == 0 ? "LPUSH" : "RPUSH", key, row.getValue()));
+        } else {
+            commands.add(Element.of(INSERT, key, at, row.getValue(), MARKER));
+        }
+    }
+
+    /** @param indexes in ascending order */
+    private void removeItems(List<Long> indexes, long size) {
+        indexes.forEach(at -> commands.add(Element.of("LSET", key, at, MARKER)));
+        boolean isNearRightEnd = size - indexes.get(0) < indexes.get(indexes.size() - 1);
+        commands.add(Element.of("LREM", key, isNearRightEnd ? -indexes.size() : indexes.size(), MARKER));
+    }
+
     /**
-     * Translates a change of a list, or returns false if it cannot. LINSERT and LREM, for example, are not translated,
-     * because their rows do not reveal the index of the affected items.
+     * Translates a change whose rows show which items it affects, such as a push or a pop. Returns false, without adding
+     * a command, for other changes, such as LINSERT and LREM.
      */
-    private boolean changeList(Event change) {
+    private boolean changeListWithoutIndex(Event change) {
         var rows = change.getFieldsList();
         var items = Lists.transform(rows, row -> Element.of(row.getValue()));
         switch (KeyspaceEvent.of(change.getCommand())) {

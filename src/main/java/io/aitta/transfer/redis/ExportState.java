@@ -14,12 +14,14 @@ import java.util.TreeMap;
  *
  * @param clusterId the exported cluster. Together with the table's name and creation epoch, it identifies the binlogs
  *     that the positions refer to
- * @param session a random id of the exporter's connection that has written the state. It makes the state differ for
- *     each connection, so that a late request from an earlier connection is rejected
+ * @param session a random id of the exporter's connection that has written the state, and the number of the batch. It
+ *     makes the state differ after each batch, so that Redis rejects a late request from an earlier connection, and
+ *     any batch whose predecessor it has lost
  * @param follows whether the export also applies the changes that follow the initial copy
  * @param nextSlot the first slot that has not been copied yet; all slots before it have been
  * @param positions for each partition that has been copied, the last log entry that Redis has
  * @param rows the number of keys and changes that were written
+ * @param evictedKeys the number of keys that the server had evicted when the export began
  */
 record ExportState(
         String clusterId,
@@ -29,7 +31,8 @@ record ExportState(
         boolean follows,
         int nextSlot,
         Map<Integer, Position> positions,
-        long rows) {
+        long rows,
+        long evictedKeys) {
     boolean hasAllSlots() {
         return nextSlot == KeyHash.SLOTS;
     }
@@ -40,7 +43,7 @@ record ExportState(
     }
 
     ExportState inSession(String next) {
-        return new ExportState(clusterId, table, tableEpoch, next, follows, nextSlot, positions, rows);
+        return new ExportState(clusterId, table, tableEpoch, next, follows, nextSlot, positions, rows, evictedKeys);
     }
 
     /** Returns the state after the copy of the next partition, whose first slot is {@code nextSlot}. */
@@ -60,6 +63,7 @@ record ExportState(
         var next = new TreeMap<>(positions);
         next.put(partition, end);
         splits.forEach((child, splitIndex) -> next.putIfAbsent(child, end.ofChild(splitIndex)));
-        return new ExportState(clusterId, table, tableEpoch, session, follows, slot, next, rows + moreRows);
+        return new ExportState(
+                clusterId, table, tableEpoch, session, follows, slot, next, rows + moreRows, evictedKeys);
     }
 }

@@ -89,6 +89,12 @@ public final class LiveImport {
         void followed(long changes, String lag);
 
         void warn(String sentence);
+
+        /**
+         * Compares the tables of these databases with Redis, before {@link LiveImport#finish} releases them, and
+         * throws if they differ.
+         */
+        default void verify(Set<Integer> databases) throws IOException {}
     }
 
     /**
@@ -193,6 +199,12 @@ public final class LiveImport {
             }
             if (progress == null || !progress.finished) {
                 follow(finishes);
+                // After a skipped failure, the tables are known to differ, and the result says so.
+                if (failed == 0) {
+                    target.verify(tables.keySet());
+                    // Apply what a late writer has written during the comparison.
+                    follow(finishes);
+                }
                 save(true);
             }
             tables.values().forEach(FollowedTable::release);

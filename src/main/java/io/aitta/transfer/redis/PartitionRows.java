@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.codec.ElementCodec;
+import io.aitta.kv.codec.ListIndex;
+import io.aitta.kv.codec.ListIndexes;
 import io.aitta.kv.codec.RedisEdits;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
@@ -19,12 +21,15 @@ import io.aitta.transfer.RowSplitter;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.CancellationException;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -42,18 +47,32 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
      */
     record Key(ByteString name, long expiresAtMillis) {}
 
+    private final BiConsumer<ByteString, ListIndex> onList;
     private final FileChannel file;
     private long size;
 
     /** The position in the file of the first record that has a key; -1 if there is none. */
     private long keysPosition = -1;
 
-    PartitionRows() throws IOException {
-        file = FileChannel.open(
-                Files.createTempFile("aitta-", ".export"),
-                StandardOpenOption.READ,
-                StandardOpenOption.WRITE,
-                StandardOpenOption.DELETE_ON_CLOSE);
+    /** @param onList gets the key and the index of each list that has been read */
+    PartitionRows(BiConsumer<ByteString, ListIndex> onList) {
+        this.onList = onList;
+        try {
+            file = FileChannel.open(
+                    Files.createTempFile("aitta-", ".export"),
+                    StandardOpenOption.READ,
+                    StandardOpenOption.WRITE,
+                    StandardOpenOption.DELETE_ON_CLOSE);
+        } catch (IOException e) {
+            throw cannotWrite(e);
+        }
+    }
+
+    private static TransferFailure cannotWrite(IOException cause) {
+        return new TransferFailure("the export cannot write its temporary file in '"
+                + System.getProperty("java.io.tmpdir") + "' (" + cause.getMessage() + "). It needs space for one"
+                + " partition: free some, or add -Djava.io.tmpdir=DIRECTORY to AITTA_JAVA_OPTS, and continue with"
+                + " --resume");
     }
 
     /** Forgets the snapshot, and frees its disk space. */
@@ -63,7 +82,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         keysPosition = -1;
     }
 
-    void add(BackupEvents events) throws IOException {
+    void add(BackupEvents events) {
         if (keysPosition < 0 && !events.getEventsList().stream().allMatch(PartitionRows::isOfLargeValue)) {
             keysPosition = size;
         }
@@ -72,8 +91,14 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
                 .putInt(bytes.length)
                 .put(bytes)
                 .flip();
-        while (record.hasRemaining()) {
-            size += file.write(record, size);
+        try {
+            while (record.hasRemaining()) {
+                size += file.write(record, size);
+            }
+        } catch (ClosedByInterruptException e) {
+            throw new CancellationException();
+        } catch (IOException e) {
+            throw cannotWrite(e);
         }
     }
 
@@ -121,7 +146,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
     /**
      * Decodes a collection or a chunked string from its header and its stored rows. Moves the cursor past these rows.
      */
-    private static void decode(Event header, Cursor rows, Consumer<Row> out) throws IOException {
+    private void decode(Event header, Cursor rows, Consumer<Row> out) throws IOException {
         var key = header.getKey();
         if (header.getType() == ValueType.VALUE_TYPE_STRING) {
             var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
@@ -138,6 +163,13 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         } else if (header.getType() == ValueType.VALUE_TYPE_HASH
                 && !header.getValue().isEmpty()) {
             decodeExpiringFields(key, rows, parts);
+        } else if (header.getType() == ValueType.VALUE_TYPE_LIST) {
+            var index = new ListIndex();
+            for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
+                ListIndexes.addRow(index, row.getName());
+                parts.add(Element.of(row.getValue()));
+            }
+            onList.accept(key, index);
         } else {
             for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
                 codec.decode(row.getName(), row.getValue()).ifPresent(parts::add);

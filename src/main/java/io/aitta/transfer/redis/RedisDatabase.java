@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.google.common.io.Resources;
 import com.google.protobuf.ByteString;
@@ -18,9 +20,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -40,7 +44,14 @@ final class RedisDatabase implements AutoCloseable {
      */
     static final ByteString OUTDATED_KEY = ByteString.copyFromUtf8("aitta:export:outdated");
 
+    /** The name under which a large key is built, before it replaces the old value. */
+    static final ByteString STAGING_KEY = ByteString.copyFromUtf8("aitta:export:staging");
+
     static final String START_AGAIN = "; flush the database in Redis and start again without --resume";
+
+    /** The advice for a database without an export's state, which may belong to the application by now. */
+    static final String VERIFY_OR_START_AGAIN = ". If the export has ended, --verify shows whether Redis equals the"
+            + " table. Otherwise flush the database in Redis and start again without --resume";
 
     /**
      * The size at which a batch of edits is sent. Redis serves no other client while it applies a batch, which takes
@@ -50,6 +61,7 @@ final class RedisDatabase implements AutoCloseable {
 
     private static final int SCAN_KEYS = 1_000;
     private static final Pattern TEMPORARY_ERROR = Pattern.compile("(LOADING|BUSY|READONLY|MASTERDOWN|NOREPLICAS) ");
+    private static final Pattern EVICTED_KEYS = Pattern.compile("(?m)^evicted_keys:(\\d+)");
 
     private final RedisAddress address;
     private final ByteString script;
@@ -61,8 +73,14 @@ final class RedisDatabase implements AutoCloseable {
 
     private long batchBytes;
 
+    private final String session = UUID.randomUUID().toString();
+    private long batches;
+
     /** The export's state as it is stored in Redis, in JSON; empty if Redis has none. */
     private ByteString stored = ByteString.EMPTY;
+
+    /** The state of the last {@link #commit}; null before the first. */
+    private @Nullable ExportState committed;
 
     RedisDatabase(RedisAddress address) throws IOException {
         this.address = address;
@@ -79,19 +97,27 @@ final class RedisDatabase implements AutoCloseable {
     }
 
     static boolean isReserved(ByteString key) {
-        return key.equals(STATE_KEY) || key.equals(OUTDATED_KEY);
+        return key.equals(STATE_KEY) || key.equals(OUTDATED_KEY) || key.equals(STAGING_KEY);
     }
 
-    /** Must be called first. Checks that the server can hold a copy, and returns the state of an earlier export. */
-    Optional<ExportState> open() throws IOException {
-        var info = Set.copyOf(call("INFO").getText().toStringUtf8().lines().toList());
+    /** Checks that the server can hold a copy, and returns the number of keys that it has evicted since its start. */
+    long checkServer() throws IOException {
+        String text = call("INFO").getText().toStringUtf8();
+        var info = Set.copyOf(text.lines().toList());
         if (info.contains("cluster_enabled:1")) {
             throw new TransferFailure(address + " is a node of a Redis Cluster; export to a single Redis server");
         }
         if (!info.contains("maxmemory:0") && !info.contains("maxmemory_policy:noeviction")) {
             throw new TransferFailure(address + " may evict keys, which would make it differ from the table; run"
-                    + " 'CONFIG SET maxmemory-policy noeviction' there for the time of the export");
+                    + " 'CONFIG SET maxmemory-policy noeviction' there for the time of the export, and continue with"
+                    + " --resume");
         }
+        var evicted = EVICTED_KEYS.matcher(text);
+        return evicted.find() ? Long.parseLong(evicted.group(1)) : 0;
+    }
+
+    /** Must be called before any method that reads or writes keys. Returns the state of an earlier export. */
+    Optional<ExportState> open() throws IOException {
         call("SELECT", address.database().orElse(0));
         stored = call("GET", STATE_KEY).getText();
         if (stored.isEmpty()) {
@@ -123,6 +149,11 @@ final class RedisDatabase implements AutoCloseable {
         append(isReserved(edit.key()) ? RedisEdit.copyAgain(edit.key()) : edit);
     }
 
+    /** Adds the deletion of {@link #STAGING_KEY} to the batch. */
+    void deleteStagingKey() {
+        append(RedisEdit.delete(STAGING_KEY));
+    }
+
     private void append(RedisEdit edit) {
         append(Element.of(
                 edit.key(),
@@ -144,11 +175,10 @@ final class RedisDatabase implements AutoCloseable {
     }
 
     /**
-     * Applies the batch without changing the stored state. Returns the keys whose edits have failed, as {@link #commit}
-     * does.
+     * Applies the batch without advancing the export. Returns the keys whose edits have failed, as {@link #commit} does.
      */
     Map<ByteString, String> flush() throws IOException {
-        return batch.isEmpty() ? Map.of() : apply(stored);
+        return batch.isEmpty() ? Map.of() : commit(requireNonNull(committed, "the export has not begun"));
     }
 
     /**
@@ -157,7 +187,8 @@ final class RedisDatabase implements AutoCloseable {
      * @return the keys whose edits have failed, with the reasons. They are among the {@link #outdatedKeys} now
      */
     Map<ByteString, String> commit(ExportState next) throws IOException {
-        return apply(ByteString.copyFrom(RowFormat.JSON.writeValueAsBytes(next)));
+        committed = next;
+        return apply(ByteString.copyFrom(RowFormat.JSON.writeValueAsBytes(next.inSession(session + "/" + ++batches))));
     }
 
     private Map<ByteString, String> apply(ByteString next) throws IOException {
@@ -186,9 +217,18 @@ final class RedisDatabase implements AutoCloseable {
         }
     }
 
-    private TransferFailure changedByOthers() {
-        return new TransferFailure("the key '" + STATE_KEY.toStringUtf8() + "' of " + address
-                + " has changed: another export has taken over, or the database was flushed");
+    private TransferFailure changedByOthers() throws IOException {
+        if (call("GET", STATE_KEY).getText().isEmpty()) {
+            return stateLost();
+        }
+        return new TransferFailure("the key '" + STATE_KEY.toStringUtf8() + "' of " + address + " has changed: another"
+                + " export has taken over, or Redis has lost writes. Unless another export is running, continue with"
+                + " --resume");
+    }
+
+    TransferFailure stateLost() {
+        return new TransferFailure(address + " no longer has the export's state: the export has ended, the database"
+                + " was flushed, or Redis has lost keys in a restart or a failover" + VERIFY_OR_START_AGAIN);
     }
 
     /** Deletes all keys that match, which takes a scan of the whole database. Also applies the pending batch. */
@@ -223,8 +263,7 @@ final class RedisDatabase implements AutoCloseable {
 
     /** Ends the export by deleting the keys that hold its state. */
     void release() throws IOException {
-        checkState();
-        call("DEL", STATE_KEY, OUTDATED_KEY);
+        apply(ByteString.EMPTY);
     }
 
     private static Stream<ByteString> texts(RedisReply array) {

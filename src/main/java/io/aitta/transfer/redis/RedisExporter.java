@@ -13,6 +13,8 @@ import io.aitta.client.PartitionStream;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.codec.ListIndex;
+import io.aitta.kv.codec.ListIndexes;
 import io.aitta.kv.codec.RedisEdit;
 import io.aitta.kv.codec.RedisEdits;
 import io.aitta.kv.rows.KeySpan;
@@ -38,9 +40,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -59,6 +59,9 @@ import org.jspecify.annotations.Nullable;
  * state that must survive a failure is in Redis ({@link RedisDatabase}), and after any failure the exporter connects
  * again and continues from that state.
  *
+ * <p>That state cannot show what else has happened to Redis, such as an eviction or a write by a client. So the export
+ * ends with a {@link Comparison} of both sides.
+ *
  * <p>Only {@link #stop} may be called from other threads.
  */
 public final class RedisExporter {
@@ -68,6 +71,7 @@ public final class RedisExporter {
      */
     private static final Duration MIN_ROUND = Duration.ofMillis(100);
 
+    private static final Duration COMPARING_BETWEEN_ROUNDS = Duration.ofSeconds(1);
     private static final Duration RETRY_PAUSE = Duration.ofSeconds(1);
     private static final int RETRIES = 60;
 
@@ -79,6 +83,18 @@ public final class RedisExporter {
 
     private static final int OUTDATED_KEYS_PER_ROUND = 4_096;
     private static final int KEYS_READ_AT_ONCE = 16;
+
+    /**
+     * The first copy keeps the index of a list only if the list has more items than this. A shorter list is cheap to
+     * copy again, and millions of them would displace the indexes of the long lists.
+     */
+    private static final int SHORT_LIST_ITEMS = 128;
+
+    /** How many comparisons may find differences that are then repaired, before the export fails. */
+    private static final int REPAIRS = 2;
+
+    /** The value of {@link #intactAtEvictions} until a comparison has found both sides equal. */
+    private static final long UNKNOWN = -1;
 
     /** The rejections after which another attempt may succeed: a snapshot was lost, or a split is in progress. */
     private static final Set<ErrorReason> TEMPORARY =
@@ -93,6 +109,28 @@ public final class RedisExporter {
         FINISH
     }
 
+    /** What the export does to find out whether Redis equals the table. */
+    public enum Check {
+        /** {@link Mode#FINISH} compares all keys, and fails if any differ. */
+        COMPARE,
+        /** {@link Mode#FINISH} compares the keys only if Redis has evicted some. */
+        SKIP,
+        /** Compares all keys, also with {@link Mode#FOLLOW}, and copies those that differ again. */
+        REPAIR
+    }
+
+    /** The time of the exporter, which a simulator replaces. */
+    interface Clock {
+        default long nanos() {
+            return System.nanoTime();
+        }
+
+        /** Returns at once if the time is not positive. */
+        default void sleep(Duration time) {
+            LockSupport.parkNanos(time.toNanos());
+        }
+    }
+
     /** Receives reports, on the exporter's thread. */
     public interface Listener {
         /** Reports the progress of a copy. The numbers are those of {@link Result}. */
@@ -100,6 +138,9 @@ public final class RedisExporter {
 
         /** @param lag says how far Redis is behind the table */
         void followed(long rows, String lag);
+
+        /** Reports a key that a comparison has found to differ. */
+        void differs(ByteString key, String how);
 
         void warn(String sentence);
     }
@@ -116,6 +157,10 @@ public final class RedisExporter {
     private final Duration deadline;
     private final RedisAddress address;
     private final Listener listener;
+    private final Clock clock;
+
+    /** The indexes of lists, as of the positions in {@link #state}, or as of {@link #copiedAt}. */
+    private final ListIndexes lists = new ListIndexes();
 
     /** The outdated keys that were copied before the current round, with the log index of the copy. */
     private final Map<ByteString, Long> copiedAt = new HashMap<>();
@@ -132,22 +177,36 @@ public final class RedisExporter {
 
     private long bytes;
     private int retries;
+    private int repairs;
 
-    /** The {@link System#nanoTime} at which a change other than an expiry was last read from the table. */
+    /** The server's number of evicted keys at a time when Redis lacked nothing; or {@link #UNKNOWN}. */
+    private long intactAtEvictions;
+
+    /** The {@link Clock#nanos} at which the last round began. */
+    private long roundNanos;
+
+    /** The {@link Clock#nanos} at which a change other than an expiry was last read from the table. */
     private long writtenNanos;
 
-    /** The {@link System#nanoTime} up to which Redis has all changes. */
-    private long reachedNanos = System.nanoTime();
+    /** The {@link Clock#nanos} up to which Redis has all changes. */
+    private long reachedNanos;
 
     private volatile boolean stopped;
 
     /** @param deadline the deadline of each request for the topology */
     public RedisExporter(AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener) {
+        this(client, table, deadline, address, listener, new Clock() {});
+    }
+
+    RedisExporter(
+            AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener, Clock clock) {
         this.client = client;
         this.table = table;
         this.deadline = deadline;
         this.address = address;
         this.listener = listener;
+        this.clock = clock;
+        reachedNanos = clock.nanos();
     }
 
     /** Stops after the current batch. */
@@ -157,25 +216,30 @@ public final class RedisExporter {
 
     /**
      * @param resume whether to continue an export that the database has; implied by {@link Mode#FINISH}
-     * @throws IOException if Redis or the temporary file fails for about a minute, or at the start
-     * @throws AittaException if the cluster fails for about a minute or at the start, or rejects a request for good
+     * @throws IOException if Redis fails at the start
+     * @throws AittaException if the cluster fails at the start, or rejects a request for good
      * @throws TransferFailure if the export cannot continue for any other reason
      */
-    public Result run(Mode mode, boolean resume) throws IOException {
+    public Result run(Mode mode, boolean resume, Check check) throws IOException {
         try {
             while (true) {
                 try (var database = new RedisDatabase(address);
-                        var rows = new PartitionRows()) {
+                        var rows = new PartitionRows(this::keepIndex)) {
                     redis = database;
                     snapshot = rows;
                     begin(mode, resume);
-                    export(mode);
+                    copyAll();
+                    follow(mode, check);
                     return new Result(state().rows(), bytes, true);
                 } catch (IOException | AittaException e) {
-                    if (state == null || !isTemporary(e) || ++retries > RETRIES) {
+                    if (state == null || !isTemporary(e)) {
                         throw e;
                     }
-                    listener.warn((e instanceof IOException ? address + ": " : "") + e.getMessage() + "; trying again");
+                    String problem = (e instanceof IOException ? address + ": " : "") + e.getMessage();
+                    if (++retries > RETRIES) {
+                        throw new TransferFailure(problem + "; remove the cause, and continue with --resume");
+                    }
+                    listener.warn(problem + "; trying again");
                     pause(RETRY_PAUSE);
                 }
             }
@@ -197,38 +261,42 @@ public final class RedisExporter {
     // ---- the start and the end ----------------------------------------------------------------------------------
 
     private void begin(Mode mode, boolean resume) throws IOException {
-        var start = start(mode);
+        var start = start(mode, redis.checkServer());
         var stored = redis.open();
         if (stored.isPresent()) {
             requireResumable(stored.get(), start, resume || mode == Mode.FINISH || state != null);
         } else if (state != null) {
-            throw new TransferFailure(address + " has lost the export's keys in a restart, a failover or a flush"
-                    + RedisDatabase.START_AGAIN);
+            throw redis.stateLost();
         } else if (mode == Mode.FINISH) {
-            throw new TransferFailure(address + " has no export to finish; start one with --follow");
+            throw new TransferFailure(address + " has no export to finish. If an earlier --finish was interrupted,"
+                    + " --verify shows whether Redis equals the table. Otherwise start an export with --follow");
         } else if (!redis.isEmpty()) {
             throw new TransferFailure(address + " is not empty; give another database, as in redis://host/1, or delete"
                     + " its keys with FLUSHDB once no 'import --follow' reads from it");
         }
-        var next = stored.orElse(start).inSession(UUID.randomUUID().toString());
+        var next = stored.orElse(start);
+        // An interrupted copy may have left a part of a large key.
+        redis.deleteStagingKey();
         redis.commit(next);
         state = next;
         copiedAt.clear();
-        writtenNanos = System.nanoTime();
+        lists.forget(key -> true);
+        writtenNanos = clock.nanos();
         if (stored.isPresent() && !next.hasAllSlots()) {
             // An interrupted copy may have left some keys of the next partition in Redis. Delete them.
             redis.deleteAll(key -> KeyHash.slotOf(key.toByteArray()) >= next.nextSlot());
         }
     }
 
-    private ExportState start(Mode mode) {
+    private ExportState start(Mode mode, long evictedKeys) {
         var topology = topology();
         long epoch = topology.getTablesList().stream()
                 .filter(one -> one.getName().equals(table))
                 .findAny()
                 .orElseThrow(this::noTable)
                 .getCreatedEpoch();
-        return new ExportState(topology.getClusterId(), table, epoch, "", mode != Mode.COPY, 0, Map.of(), 0);
+        return new ExportState(
+                topology.getClusterId(), table, epoch, "", mode != Mode.COPY, 0, Map.of(), 0, evictedKeys);
     }
 
     private void requireResumable(ExportState stored, ExportState start, boolean resumes) {
@@ -244,7 +312,7 @@ public final class RedisExporter {
         }
     }
 
-    private void export(Mode mode) throws IOException {
+    private void copyAll() throws IOException {
         while (!state().hasAllSlots()) {
             copyNextPartition();
             if (state().follows()) {
@@ -252,38 +320,135 @@ public final class RedisExporter {
                 // copy.
                 followAll();
             }
+            redis.checkServer();
             retries = 0;
-        }
-        while (true) {
-            long roundNanos = System.nanoTime();
-            long rowsBefore = state().rows();
-            copyOutdatedKeys();
-            if (state().follows()) {
-                followAll();
-            }
-            redis.markUpToDate(copiedAt.keySet());
-            copiedAt.clear();
-            long outdated = redis.outdatedCount();
-            retries = 0;
-            boolean isQuiet = roundNanos - writtenNanos >= QUIET.toNanos();
-            if (outdated == 0 && (mode == Mode.COPY || mode == Mode.FINISH && isQuiet)) {
-                redis.release();
-                return;
-            }
-            redis.checkState();
-            reachedNanos = roundNanos;
-            boolean isIdle = state().rows() == rowsBefore && outdated == 0;
-            listener.followed(
-                    state().rows(),
-                    (isIdle ? "lag 0" : lag())
-                            + (outdated == 0 ? "" : ", " + outdated + " keys to copy again")
-                            + (mode == Mode.FINISH ? "  waiting for the writers to stop" : ""));
-            pause(MIN_ROUND.minusNanos(System.nanoTime() - roundNanos));
         }
     }
 
+    /** Runs rounds until the export is complete. A new connection may lead to another server, so it compares again. */
+    private void follow(Mode mode, Check check) throws IOException {
+        boolean mustCompare = check == Check.REPAIR || check == Check.COMPARE && mode == Mode.FINISH;
+        intactAtEvictions = mustCompare ? UNKNOWN : state().evictedKeys();
+        while (true) {
+            boolean hasAll = round(mode == Mode.FINISH ? "  waiting for the writers to stop" : "");
+            long evictions = redis.checkServer();
+            if (mode == Mode.FOLLOW) {
+                retries = 0;
+                if (intactAtEvictions == UNKNOWN) {
+                    var found = compare(check);
+                    listener.warn(found.describe() + (found.different() == 0 ? "" : "; they are copied again"));
+                    intactAtEvictions = evictions;
+                }
+            } else if (hasAll && (mode == Mode.COPY || roundNanos - writtenNanos >= QUIET.toNanos())) {
+                // A restart resets the server's counter.
+                if (intactAtEvictions != UNKNOWN && (evictions == intactAtEvictions || evictions == 0)) {
+                    redis.release();
+                    return;
+                } else if (mode == Mode.COPY) {
+                    throw new TransferFailure(
+                            address + " has evicted keys during the export" + RedisDatabase.START_AGAIN);
+                }
+                intactAtEvictions = isEqual(check) ? evictions : UNKNOWN;
+            }
+            awaitNextRound();
+        }
+    }
+
+    /**
+     * Brings Redis up to date with the writes before this call, except for outdated keys.
+     *
+     * @param note is added to the progress line
+     * @return whether no key is outdated
+     */
+    private boolean round(String note) throws IOException {
+        roundNanos = clock.nanos();
+        long rowsBefore = state().rows();
+        copyOutdatedKeys();
+        if (state().follows()) {
+            followAll();
+        }
+        redis.markUpToDate(copiedAt.keySet());
+        copiedAt.clear();
+        long outdated = redis.outdatedCount();
+        redis.checkState();
+        reachedNanos = roundNanos;
+        boolean hasWritten = state().rows() != rowsBefore;
+        retries = hasWritten ? 0 : retries;
+        if (state().follows() || outdated > 0) {
+            listener.followed(
+                    state().rows(),
+                    (hasWritten || outdated > 0 ? lag() : "lag 0")
+                            + (outdated == 0 ? "" : ", " + outdated + " keys to copy again")
+                            + note);
+        }
+        return outdated == 0;
+    }
+
+    private void awaitNextRound() {
+        pause(MIN_ROUND.minusNanos(clock.nanos() - roundNanos));
+    }
+
     private String lag() {
-        return String.format(Locale.ROOT, "lag %.1f s", (System.nanoTime() - reachedNanos) / 1e9);
+        return String.format(Locale.ROOT, "lag %.1f s", (clock.nanos() - reachedNanos) / 1e9);
+    }
+
+    /** Compares both sides at the end. Returns false if keys have changed meanwhile, or are being repaired. */
+    private boolean isEqual(Check check) throws IOException {
+        var found = compare(check);
+        if (found.different() > 0 && check != Check.REPAIR) {
+            throw new TransferFailure(found.describe() + ", because Redis has evicted or lost keys, or a client has"
+                    + " written to it. The export is not finished. '--finish --repair' makes these keys in Redis equal"
+                    + " to the table");
+        } else if (found.different() > 0 && ++repairs > REPAIRS) {
+            throw new TransferFailure(found.describe() + ", although they were copied again. Stop the clients that"
+                    + " write to Redis, and run '--finish --repair' again. To accept Redis as it is, delete its keys"
+                    + " that begin with '" + RedisDatabase.STATE_KEY.toStringUtf8() + "'");
+        }
+        return found.isEqual();
+    }
+
+    private Comparison.Result compare(Check check) throws IOException {
+        int database = address.database().orElse(0);
+        return Comparison.run(client.table(table).withDeadline(deadline), address, database, new Comparing(check));
+    }
+
+    /** Keeps following the table during a comparison, which may take longer than the binlog reaches back. */
+    private final class Comparing implements Comparison.Listener {
+        private final Check check;
+        private long keys;
+        private long followedNanos = clock.nanos();
+
+        Comparing(Check check) {
+            this.check = check;
+        }
+
+        @Override
+        public void compared(long count) throws IOException {
+            checkStopped();
+            keys = count;
+            if (clock.nanos() - followedNanos >= COMPARING_BETWEEN_ROUNDS.toNanos()) {
+                awaitFollower();
+            }
+        }
+
+        @Override
+        public void awaitFollower() throws IOException {
+            awaitNextRound();
+            round(String.format(Locale.ROOT, "  %,d keys compared", keys));
+            followedNanos = clock.nanos();
+        }
+
+        @Override
+        public void differ(Map<ByteString, String> differences) throws IOException {
+            differences.forEach(listener::differs);
+            if (check == Check.REPAIR) {
+                // No table has the empty key, and a read of it would be a read of the whole partition.
+                differences
+                        .keySet()
+                        .forEach(key -> redis.add(key.isEmpty() ? RedisEdit.delete(key) : RedisEdit.copyAgain(key)));
+                redis.flush();
+            }
+        }
     }
 
     // ---- copies -------------------------------------------------------------------------------------------------
@@ -358,12 +523,20 @@ public final class RedisExporter {
             // A split has just moved the key to another partition. It stays outdated until a later round.
             return;
         }
-        if (!RedisDatabase.isReserved(key)) {
-            redis.add(RedisEdit.delete(key));
+        if (RedisDatabase.isReserved(key)) {
+            if (!snapshot.isEmpty()) {
+                // Without --follow, the new name may be in a partition that has been copied already.
+                throw new TransferFailure("the table has the key '" + key.toStringUtf8() + "', which the export needs"
+                        + " for its own state in Redis; " + (state().follows() ? "rename or delete" : "delete")
+                        + " the key, and continue with --resume");
+            }
+        } else {
+            // The old index is of an earlier time than the copy. If the key is a list, the copy has a new index.
+            lists.put(key, new ListIndex());
+            if (snapshot.isEmpty()) {
+                redis.add(RedisEdit.delete(key));
+            }
             writeSnapshot(rejected::putIfAbsent);
-        } else if (!snapshot.isEmpty()) {
-            throw new TransferFailure("the table has the key '" + key.toStringUtf8() + "', which the export needs for"
-                    + " its own state in Redis; rename or delete the key, and continue with --resume");
         }
         copiedAt.put(key, end.getPosition().getIndex());
     }
@@ -385,13 +558,10 @@ public final class RedisExporter {
      * @param onRejected gets each key that Redis has rejected, with the reason
      */
     private long writeSnapshot(BiConsumer<ByteString, String> onRejected) throws IOException {
+        var keys = new KeyReplacer(redis, onRejected);
         Pump.Sink<PartitionRows.Key> sink = (key, row) -> {
-            var commands = RedisEdits.load(key.name(), row.type(), row.elements());
-            redis.add(new RedisEdit(key.name(), key.expiresAtMillis(), Optional.of(commands)));
             try {
-                if (redis.isBatchFull()) {
-                    redis.flush().forEach(onRejected);
-                }
+                keys.add(key, row);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -404,8 +574,15 @@ public final class RedisExporter {
             }
         });
         pump.run(snapshot);
+        keys.finishKey();
         bytes += pump.totals().bytes();
         return pump.totals().rows();
+    }
+
+    private void keepIndex(ByteString key, ListIndex index) {
+        if (state().hasAllSlots() || index.size() > SHORT_LIST_ITEMS) {
+            lists.put(key, index);
+        }
     }
 
     // ---- changes ------------------------------------------------------------------------------------------------
@@ -456,9 +633,9 @@ public final class RedisExporter {
         var next = state().afterChanges(partition, read, changes.size());
         if (!next.equals(state)) {
             if (!changes.stream().allMatch(RedisExporter::isExpiry)) {
-                writtenNanos = System.nanoTime();
+                writtenNanos = clock.nanos();
             }
-            RedisEdits.of(deleteRanges(changes)).forEach(redis::add);
+            RedisEdits.of(deleteRanges(changes), lists).forEach(redis::add);
             redis.commit(next).keySet().forEach(copiedAt::remove);
             state = next;
         }
@@ -487,6 +664,7 @@ public final class RedisExporter {
         }
         if (!deletions.isEmpty()) {
             redis.deleteAll(key -> isDeleted(key, deletions));
+            lists.forget(key -> isDeleted(key, deletions));
         }
         return Lists.reverse(others);
     }
@@ -550,9 +728,8 @@ public final class RedisExporter {
         return stream.next(SILENCE).orElseThrow();
     }
 
-    /** Returns at once if the time is not positive. */
     private void pause(Duration time) {
-        LockSupport.parkNanos(time.toNanos());
+        clock.sleep(time);
         checkStopped();
     }
 

@@ -170,8 +170,26 @@ final class RedisSource implements AutoCloseable {
     }
 
     Page scan(String cursor) {
+        var names = new ArrayList<ByteString>();
+        String next = scanNames(cursor, names);
+        return new Page(prefetch(names), next);
+    }
+
+    /** Adds the names in one page of SCAN to a list, and returns the cursor of the next page. */
+    String scanNames(String cursor, List<ByteString> names) {
         var page = call("SCAN", cursor, "COUNT", PAGE_KEYS).list();
-        var names = page.get(1).strings().stream().distinct().toList();
+        page.get(1).strings().stream().distinct().forEach(names::add);
+        return page.get(0).text();
+    }
+
+    /** Runs a command that replies with a number for each key, in one pipeline. */
+    List<Long> numbers(String command, List<ByteString> names) {
+        names.forEach(name -> send(command, name));
+        return new Reply(connection.getMany(names.size()))
+                .list().stream().map(Reply::number).toList();
+    }
+
+    List<Key> prefetch(List<ByteString> names) {
         for (ByteString name : names) {
             send("TYPE", name);
             send("GETRANGE", name, 0, PREFETCHED_BYTES);
@@ -182,7 +200,7 @@ final class RedisSource implements AutoCloseable {
             var replies = new Reply(connection.getMany(3)).list();
             keys.add(new Key(name, replies.get(0), replies.get(1), replies.get(2), System.nanoTime()));
         }
-        return new Page(keys, page.get(0).text());
+        return keys;
     }
 
     /**
@@ -192,6 +210,11 @@ final class RedisSource implements AutoCloseable {
      * @throws JedisDataException if this key cannot be copied
      */
     void read(Key key, Consumer<Row> rows) {
+        read(key, true, rows);
+    }
+
+    /** @param withIdempotency whether to include the idempotent ids of a stream, which only a small stream allows */
+    void read(Key key, boolean withIdempotency, Consumer<Row> rows) {
         long millis = key.millis.number();
         long left = millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - key.readNanos);
         String typeName = key.type.text();
@@ -208,7 +231,7 @@ final class RedisSource implements AutoCloseable {
             case VALUE_TYPE_SET -> scanElements("SSCAN", key.name, 1, out);
             case VALUE_TYPE_SORTED_SET -> scanElements("ZSCAN", key.name, 2, out);
             case VALUE_TYPE_LIST -> readList(key.name, out);
-            case VALUE_TYPE_STREAM -> readStream(key.name, out);
+            case VALUE_TYPE_STREAM -> readStream(key.name, withIdempotency, out);
             case VALUE_TYPE_ARRAY -> readArray(key.name, out);
             default -> readString(key, out);
         }
@@ -297,9 +320,9 @@ final class RedisSource implements AutoCloseable {
      * Reads a stream with its consumer groups. The groups' positions are read first, so that entries which Redis
      * delivers during the copy are delivered again after the import, instead of being lost.
      */
-    private void readStream(ByteString key, RowSplitter out) {
+    private void readStream(ByteString key, boolean withIdempotency, RowSplitter out) {
         var groups = call("XINFO", "GROUPS", key).list();
-        var idempotency = readIdempotency(key);
+        List<Element> idempotency = withIdempotency ? readIdempotency(key) : List.of();
         forEachById(
                 from -> call("XRANGE", key, from, "+", "COUNT", PAGE_ELEMENTS),
                 entry -> out.add(Element.of("entry", entry.get(0).bytes())

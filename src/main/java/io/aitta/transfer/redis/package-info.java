@@ -6,5 +6,7 @@
  * use a {@code Pump}: its writes are not idempotent, so each partition stores its own position, in the same operation
  * as the changes. In the other direction, {@link io.aitta.transfer.redis.RedisExporter} uses a {@code Pump} for the
  * first copy and then follows the binlogs, and Redis stores the position.
+ *
+ * <p>{@link io.aitta.transfer.redis.Comparison} compares the two sides of a migration in either direction.
  */
 package io.aitta.transfer.redis;

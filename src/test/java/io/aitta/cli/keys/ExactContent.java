@@ -9,11 +9,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /** Reads a database for a comparison between servers, with the expiry times of keys and fields in milliseconds. */
-final class ExactContent {
+public final class ExactContent {
     private ExactContent() {}
 
     /** Leaves out the keys in which an export stores its state. */
-    static Map<String, Object> of(RespClient side) {
+    public static Map<String, Object> of(RespClient side) {
         var content = new TreeMap<String, Object>();
         for (String key : strings(side.call("KEYS", "*"))) {
             String type = (String) side.call("TYPE", key);

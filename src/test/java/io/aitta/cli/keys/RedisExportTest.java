@@ -11,6 +11,7 @@ import io.aitta.client.KeyRange;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -91,6 +92,116 @@ class RedisExportTest extends SingleNodeFixture {
     }
 
     @Test
+    void editsInTheMiddleOfALongListCopyNoKeyAgain() {
+        write("RPUSH list " + numbers(3_000), "LREM list 1 1500", "LINSERT list AFTER 1400 early");
+        try (var running = new RunningCommand(shell, export("--follow"))) {
+            running.await("the copy is complete", () -> hasCopiedAll(valkey));
+            valkey.call("CONFIG", "RESETSTAT");
+            var random = new Random(54);
+            for (int i = 0; i < 100; i++) {
+                write("LREM list 1 " + random.nextInt(3_000), "LSET list " + random.nextInt(2_000) + " set" + i);
+                write("LINSERT list BEFORE " + (1_490 + random.nextInt(20)) + " new" + i % 7, "LPUSH list first");
+                write(i % 10 == 0 ? "LREM list 0 new3" : "RPOP list 2", i % 9 == 0 ? "LTRIM list 3 -4" : "LPOP list");
+            }
+            awaitEqual(running);
+            // A short list gets consecutive positions again.
+            write("LTRIM list 1200 -1200", "LTRIM list 0 99", "LSET list 50 pivot", "LINSERT list AFTER pivot x");
+            awaitEqual(running);
+            write("DEL list", "RPUSH list a b c d", "LREM list 1 c", "LINSERT list BEFORE b x");
+            awaitEqual(running);
+        }
+        assertThat((String) valkey.call("INFO", "commandstats")).doesNotContain("cmdstat_sadd");
+    }
+
+    @Test
+    void aLargeKeyOfAnyTypeIsBuiltUnderAnotherNameAndKeepsItsExpiryTimes() {
+        String value = "x".repeat(100_000);
+        for (int i = 1; i <= 14; i++) {
+            write("HSET hash f" + i + " " + value, "XADD stream " + i + " f " + value, "SADD set " + i + value);
+        }
+        write("HEXPIRE hash 3600 FIELDS 2 f1 f9", "EXPIRE set 3600", "XGROUP CREATE stream g 0");
+        write("XREADGROUP GROUP g ann COUNT 2 STREAMS stream >");
+
+        assertThat(shell.runLine(export("")).out()).isEqualTo("exported 3 keys\n");
+
+        assertEqual();
+        assertThat((String) valkey.call("INFO", "commandstats")).contains("cmdstat_rename:calls=3,");
+        assertThat(valkey.call("KEYS", "aitta:*").toString()).isEqualTo("[]");
+    }
+
+    @Test
+    void finishNamesEachKindOfDifferenceAndRepairsIt() {
+        write("MSET lost v changed v expiring v", "SET retyped v", "RPUSH list a b", "HSET hash a 1", "ZADD zset 1 a");
+        write("XADD stream 1 f v", "XGROUP CREATE stream g 0", "SADD set a b", "PFADD counted a b c");
+        followUntilCopied();
+        shell.runLine(export("--verify")).prints("0 of 10 keys differ between the table and Redis\n");
+        damage("DEL lost retyped", "SET changed w", "EXPIRE expiring 3600", "SADD retyped v", "SET foreign v");
+        damage("LMOVE list list LEFT RIGHT", "HEXPIRE hash 3600 FIELDS 1 a", "ZADD zset 1.5 a", "SREM set b");
+        damage("XREADGROUP GROUP g ann STREAMS stream >", "PFDEBUG TODENSE counted");
+        valkey.call("SET", "", "the empty key");
+
+        var failed = shell.runLine(export("--finish"));
+
+        assertThat(failed.status()).isEqualTo(3);
+        assertThat(failed.err())
+                .contains(
+                        "'lost' is only in the table",
+                        "'foreign' is only in Redis",
+                        "'changed' has different values",
+                        "'expiring' has different expiry times",
+                        "'retyped' has the type string in the table, and set in Redis",
+                        "'set' has 2 elements in the table, and 1 in Redis",
+                        "11 of 12 keys differ",
+                        "'--finish --repair'");
+        assertThat(shell.runLine(export("--finish --repair")).status()).isZero();
+        // The HyperLogLog has only another encoding, which is no difference.
+        write("DEL counted");
+        damage("DEL counted");
+        assertEqual();
+    }
+
+    @Test
+    void verifyLooksAgainAtKeysThatChangeAndItsAdviceRepairsADifference() {
+        write("SET damaged v", "SET late v");
+        followUntilCopied();
+        damage("SET damaged w");
+        write("SET late w");
+        valkey.call("CONFIG", "RESETSTAT");
+        try (var verifying = new RunningCommand(shell, export("--verify"))) {
+            verifying.await("both keys look different", () -> String.valueOf(valkey.call("INFO", "commandstats"))
+                    .contains("cmdstat_getrange"));
+            damage("SET late w");
+            var result = verifying.exit();
+            assertThat(result.status()).isEqualTo(1);
+            assertThat(result.err()).contains("'damaged' has different values", "'--follow --resume --repair'");
+        }
+        try (var running = new RunningCommand(shell, export("--follow --resume --repair"))) {
+            running.await("the key is repaired", () -> "v".equals(valkey.call("GET", "damaged")));
+        }
+        assertThat(shell.runLine(export("--finish --skip-verify")).status()).isZero();
+        assertEqual();
+        assertThat(shell.runLine(export("--finish")).err()).contains("--verify shows whether Redis equals the table");
+        shell.runLine(export("--verify")).prints("0 of 2 keys differ between the table and Redis\n");
+    }
+
+    @Test
+    void anEvictionFailsEvenAFinishThatSkipsTheComparison() {
+        write("SET evicted v EX 3600", "SET kept v");
+        try (var running = new RunningCommand(shell, export("--follow"))) {
+            running.await("the copy is complete", () -> hasCopiedAll(valkey));
+            damage("CONFIG SET maxmemory-policy volatile-lru maxmemory 1gb");
+            assertThat(running.exit().err()).contains("may evict keys", "noeviction");
+        }
+        damage("CONFIG SET maxmemory 1");
+        Await.until("the key is evicted", () -> valkey.call("EXISTS", "evicted").equals(0L));
+        damage("CONFIG SET maxmemory-policy noeviction maxmemory 1gb");
+
+        assertThat(shell.runLine(export("--finish --skip-verify")).err()).contains("'evicted' is only in the table");
+        assertThat(shell.runLine(export("--finish --repair")).status()).isZero();
+        assertEqual();
+    }
+
+    @Test
     void keysAndFieldsThatRedisHasExpiredReturnIfTheirTimeToLiveWasExtended() {
         write("SET string v", "RPUSH list " + numbers(500), "HSET hash a 1 b 2 c 3");
         followUntilCopied();
@@ -164,10 +275,40 @@ class RedisExportTest extends SingleNodeFixture {
 
         followUntilCopied();
         write("SET aitta:export v");
-        assertThat(shell.runLine(export("--finish")).err()).contains("the table has the key 'aitta:export'");
+        assertThat(shell.runLine(export("--finish")).err()).contains("the table has the key 'aitta:export'", "rename");
+        write("RENAME aitta:export renamed");
+        try (var running = new RunningCommand(shell, export("--follow --resume"))) {
+            running.await("the key arrives", () -> valkey.call("GET", "renamed") != null);
+        }
 
         restartVersions();
         assertThat(shell.runLine(export("--finish")).err()).contains("from an earlier table", "flush the database");
+        write("SET new v");
+        valkey.call("FLUSHDB");
+        followUntilCopied();
+        valkey.call("ACL", "SETUSER", "exporter", "-scan");
+        assertThat(shell.runLine(export("--finish")).err()).contains("give the user '~* +@read +info +select'");
+        damage("ACL SETUSER exporter ~* +@read +info +select");
+        finish();
+        assertEqual();
+    }
+
+    @Test
+    void anExportThatTheBinlogHasLeftBehindStartsAgain() {
+        write("SET key v");
+        followUntilCopied();
+        // To the node, a position beyond its log is the same as one that it has dropped.
+        String state = (String) valkey.call("GET", "aitta:export");
+        valkey.call("SET", "aitta:export", state.replace("\"index\":", "\"index\":99999"));
+        assertThat(shell.runLine(export("--follow --resume")).err())
+                .contains("no longer has the changes", "flush the database in Redis and start again without --resume");
+        valkey.call("SET", "aitta:export", "interrupted");
+        assertThat(shell.runLine(export("--follow --resume")).err()).contains("holds no state", "flush the database");
+
+        valkey.call("FLUSHDB");
+        followUntilCopied();
+        finish();
+        assertEqual();
     }
 
     static boolean hasCopiedAll(RespClient redis) {
@@ -175,7 +316,7 @@ class RedisExportTest extends SingleNodeFixture {
     }
 
     private String export(String options) {
-        return "export redis://exporter:secret@127.0.0.1:" + server.address().getPort() + " " + options;
+        return "export redis://exporter:secret@127.0.0.1:" + server.address().getPort() + (" " + options).stripTrailing();
     }
 
     private void followUntilCopied() {
@@ -193,6 +334,20 @@ class RedisExportTest extends SingleNodeFixture {
     private void write(String... commands) {
         for (String command : commands) {
             assertThat(String.valueOf(table.call(command.split(" "))))
+                    .as(command)
+                    .doesNotContainPattern("^-[A-Z]");
+        }
+    }
+
+    private void awaitEqual(RunningCommand follower) {
+        Object mark = table.call("INCR", "mark").toString();
+        follower.await("all writes have arrived", () -> mark.equals(valkey.call("GET", "mark")));
+        assertEqual();
+    }
+
+    private void damage(String... commands) {
+        for (String command : commands) {
+            assertThat(String.valueOf(valkey.call(command.split(" "))))
                     .as(command)
                     .doesNotContainPattern("^-[A-Z]");
         }

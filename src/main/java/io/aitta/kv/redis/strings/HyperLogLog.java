@@ -22,7 +22,7 @@ import java.util.OptionalLong;
  *
  * Methods throw {@link RedisException} for a string that is not a HyperLogLog, or is corrupt. Not thread-safe.
  */
-final class HyperLogLog {
+public final class HyperLogLog {
     private static final int INDEX_BITS = 14;
     private static final int REGISTERS = 1 << INDEX_BITS;
     private static final int REGISTER_BITS = 6;
@@ -69,6 +69,23 @@ final class HyperLogLog {
         checkHeader(stored);
         long count = littleEndian(stored).getLong(COUNT_AT);
         return count < 0 ? OptionalLong.empty() : OptionalLong.of(count);
+    }
+
+    /**
+     * The registers of a HyperLogLog, one in each byte; empty for any other string. Two servers that have added the same
+     * elements have the same registers, but may differ in the encoding and in the cached count.
+     */
+    public static Optional<ByteString> registersOf(ByteString string) {
+        if (!string.startsWith(MAGIC)) {
+            return Optional.empty();
+        }
+        try {
+            var decoded = new HyperLogLog();
+            decoded.merge(string);
+            return Optional.of(UnsafeByteOperations.unsafeWrap(decoded.registers));
+        } catch (RedisException notValid) {
+            return Optional.empty();
+        }
     }
 
     private static void checkHeader(ByteString stored) {

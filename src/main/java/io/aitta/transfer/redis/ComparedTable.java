@@ -1,0 +1,110 @@
+package io.aitta.transfer.redis;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaFuture;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ReadOutcome;
+import io.aitta.client.ScanEntry;
+import io.aitta.client.ScanOptions;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.types.Element;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import io.aitta.transfer.RowWriter;
+import io.aitta.transfer.TableRows;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * The table of a {@link Comparison}. It is read as an application would read it, and not from the binlog or as stored
+ * rows, so that a bug in their decoding cannot cancel itself out. Methods throw {@link AittaException}.
+ */
+record ComparedTable(AittaTable table) {
+    /** Limits the requests in flight, and the number of strings in memory. */
+    private static final int KEYS_AT_ONCE = 64;
+
+    void scan(Comparison.Pages pages) throws IOException {
+        var options = ScanOptions.DEFAULT.keysOnly().relaxed();
+        var cursor = ByteString.EMPTY;
+        do {
+            var page = table.scanPage(KeyRange.all(), options, cursor).await();
+            pages.accept(page.entries().stream().map(ScanEntry::key).toList());
+            cursor = page.cursor();
+        } while (!cursor.isEmpty());
+    }
+
+    List<Fingerprint> read(List<ByteString> keys, long horizonMillis) {
+        var fingerprints = new ArrayList<Fingerprint>();
+        for (var some : Lists.partition(keys, KEYS_AT_ONCE)) {
+            var strings = strings(some);
+            var started = new ArrayList<Supplier<Fingerprint>>();
+            for (int i = 0; i < some.size(); i++) {
+                started.add(start(some.get(i), strings.get(i), new Fingerprint.Builder(horizonMillis)));
+            }
+            started.forEach(rest -> fingerprints.add(finish(rest)));
+        }
+        return fingerprints;
+    }
+
+    private List<ReadOutcome> strings(List<ByteString> keys) {
+        try {
+            return table.multiGet(keys).await();
+        } catch (AittaException.Rejected e) {
+            // One key may be at fault, so each is read by itself.
+            return Collections.nCopies(keys.size(), new ReadOutcome.Failed(e));
+        }
+    }
+
+    /** Sends the requests that a key still needs, and returns a function that waits for them. */
+    private Supplier<Fingerprint> start(ByteString key, ReadOutcome string, Fingerprint.Builder value) {
+        if (key.isEmpty() || string instanceof ReadOutcome.Missing) {
+            return Fingerprint.Missing::new;
+        } else if (string instanceof ReadOutcome.Found found) {
+            value.add(ValueType.VALUE_TYPE_STRING, Element.of(found.value().bytes()));
+            if (found.value().timeToLive().isEmpty()) {
+                return () -> value.build(-1);
+            }
+            var expiry = execute("PEXPIRETIME", key);
+            return () -> value.build(expiry.await().getInteger());
+        }
+        var type = execute("TYPE", key);
+        var expiry = execute("PEXPIRETIME", key);
+        return () -> {
+            ValueTypes.named(type.await().getText().toStringUtf8()).ifPresent(known -> readValue(key, known, value));
+            return value.build(expiry.await().getInteger());
+        };
+    }
+
+    private void readValue(ByteString key, ValueType type, Fingerprint.Builder value) {
+        if (type == ValueType.VALUE_TYPE_STRING) {
+            table.get(key).await().ifPresent(string -> value.add(type, Element.of(string.bytes())));
+        } else {
+            TableRows.readElements(
+                    command -> table.execute(command).await(), key, type, element -> value.add(type, element));
+        }
+    }
+
+    private static Fingerprint finish(Supplier<Fingerprint> started) {
+        try {
+            return started.get();
+        } catch (AittaException e) {
+            if (!RowWriter.BAD_KEY.contains(e.reason())) {
+                throw e;
+            }
+            return e.reason() == ErrorReason.KEY_TOO_LARGE
+                    ? new Fingerprint.Missing()
+                    : new Fingerprint.Unreadable(e.messageWithReason());
+        }
+    }
+
+    private AittaFuture<RedisReply> execute(String command, ByteString key) {
+        return table.execute(Element.of(command, key).items());
+    }
+}

@@ -18,8 +18,8 @@ import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.TableRows;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Supplier;
 
 /**
@@ -29,6 +29,9 @@ import java.util.function.Supplier;
 record ComparedTable(AittaTable table) {
     /** Limits the requests in flight, and the number of strings in memory. */
     private static final int KEYS_AT_ONCE = 64;
+
+    /** The rejections of a key that Redis may have, but no table. */
+    private static final Set<ErrorReason> IMPOSSIBLE_KEY = Set.of(ErrorReason.EMPTY_KEY, ErrorReason.KEY_TOO_LARGE);
 
     void scan(Comparison.Pages pages) throws IOException {
         var options = ScanOptions.DEFAULT.keysOnly().relaxed();
@@ -57,14 +60,21 @@ record ComparedTable(AittaTable table) {
         try {
             return table.multiGet(keys).await();
         } catch (AittaException.Rejected e) {
+            if (!RowWriter.BAD_KEY.contains(e.reason())) {
+                throw e;
+            }
             // One key may be at fault, so each is read by itself.
-            return Collections.nCopies(keys.size(), new ReadOutcome.Failed(e));
+            return keys.size() == 1
+                    ? List.of(new ReadOutcome.Failed(e))
+                    : keys.stream().map(key -> strings(List.of(key)).get(0)).toList();
         }
     }
 
     /** Sends the requests that a key still needs, and returns a function that waits for them. */
     private Supplier<Fingerprint> start(ByteString key, ReadOutcome string, Fingerprint.Builder value) {
-        if (key.isEmpty() || string instanceof ReadOutcome.Missing) {
+        if (string instanceof ReadOutcome.Missing
+                || string instanceof ReadOutcome.Failed failed
+                        && IMPOSSIBLE_KEY.contains(failed.error().reason())) {
             return Fingerprint.Missing::new;
         } else if (string instanceof ReadOutcome.Found found) {
             value.add(ValueType.VALUE_TYPE_STRING, Element.of(found.value().bytes()));
@@ -98,9 +108,7 @@ record ComparedTable(AittaTable table) {
             if (!RowWriter.BAD_KEY.contains(e.reason())) {
                 throw e;
             }
-            return e.reason() == ErrorReason.KEY_TOO_LARGE
-                    ? new Fingerprint.Missing()
-                    : new Fingerprint.Unreadable(e.messageWithReason());
+            return new Fingerprint.Unreadable(e.messageWithReason());
         }
     }
 

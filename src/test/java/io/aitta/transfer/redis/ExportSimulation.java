@@ -38,6 +38,8 @@ final class ExportSimulation implements RedisExporter.Listener {
         /** The exporter stops waiting for the reply, and the request arrives some steps later. */
         TIMEOUT,
         BUSY,
+        /** Redis cannot be reached until the command has failed. */
+        OUTAGE,
         OUT_OF_MEMORY,
         KILL_BEFORE,
         KILL_AFTER,
@@ -98,6 +100,7 @@ final class ExportSimulation implements RedisExporter.Listener {
     private int evictions;
     private boolean isDamaged;
     private boolean isKilled;
+    private boolean isDown;
     private boolean hasFollowedAll;
     private Throwable violation;
 
@@ -169,6 +172,7 @@ final class ExportSimulation implements RedisExporter.Listener {
         log(mode + (resume ? " --resume " : " ") + check);
         hasFollowedAll = false;
         isKilled = false;
+        isDown = false;
         exporter = exporter(proxy.port(), () -> {
             if (mode == Mode.FOLLOW && writesLeft == 0 && hasFollowedAll) {
                 exporter.stop();
@@ -248,21 +252,7 @@ final class ExportSimulation implements RedisExporter.Listener {
     }
 
     private RedisExporter exporter(int port, Runnable onSleep) {
-        return new RedisExporter(stage.aitta, TABLE, DEADLINE, address(port), this, new RedisExporter.Clock() {
-            private long now;
-
-            @Override
-            public long nanos() {
-                return now;
-            }
-
-            @Override
-            public void sleep(Duration time) {
-                // Oversleep, so that --finish needs few idle rounds.
-                now += Math.max(time.toNanos(), Duration.ofMillis(600).toNanos());
-                onSleep.run();
-            }
-        });
+        return new RedisExporter(stage.aitta, TABLE, DEADLINE, address(port), this, new VirtualClock(onSleep));
     }
 
     private static RedisAddress address(int port) {
@@ -293,7 +283,7 @@ final class ExportSimulation implements RedisExporter.Listener {
 
     private Optional<RedisReply> step(List<ByteString> request) {
         try {
-            if (isKilled) {
+            if (isKilled || isDown) {
                 return Optional.empty();
             }
             steps++;
@@ -326,6 +316,10 @@ final class ExportSimulation implements RedisExporter.Listener {
             }
             case TIMEOUT -> {
                 lateRequests.add(request);
+                return Optional.empty();
+            }
+            case OUTAGE -> {
+                isDown = true;
                 return Optional.empty();
             }
             case BUSY -> {

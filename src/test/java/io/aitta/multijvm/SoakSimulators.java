@@ -46,6 +46,8 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
             new Simulator("topology.membership.SeedElectionTest", "oneClusterFormsForAnyStartOrderAndDelays"),
             new Simulator("topology.membership.JoinerSimulationTest", "*"),
+            new Simulator(
+                    "transfer.redis.ImportSimulationTest", "anImportEndsWithAnExactCopyIfItsOperatorFollowsTheAdvice"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));

@@ -64,7 +64,7 @@ import picocli.CommandLine.Option;
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
                     + "the command with --finish, and start the writers on Aitta. Both need the role admin for the tables. See docs/MOVING-DATA.md.",
             "If the URL names any node of a Redis Cluster, --follow takes all its primaries, into a table that may be "
-                    + "sharded. It continues after a failover there, and stops with an error if slots move."
+                    + "sharded. It follows failovers and reshardings there."
         },
         footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}; with --detach {\"tables\"}; "
                 + "with --verify {\"keys\",\"different\",\"changing\"}",

@@ -97,12 +97,14 @@ public final class RdbFile {
                 case DATABASE_SIZES -> skipNumbers(2);
                 case SLOT_SIZES -> skipNumbers(3);
                 case MODULE_METADATA -> skipModuleData();
-                case KEY_METADATA_OR_SLOT_IMPORT ->
-                    throw new IllegalArgumentException(
-                            header.startsWith("VALKEY")
-                                    ? "Valkey is migrating slots; import while no slots move"
-                                    : "a module has attached metadata to a key in database " + database
-                                            + "; import without --follow");
+                case KEY_METADATA_OR_SLOT_IMPORT -> {
+                    checkArgument(
+                            header.startsWith("VALKEY"),
+                            "a module has attached metadata to a key in database %s; import without --follow",
+                            database);
+                    in.string(); // the name of the job, which ranges of slots follow
+                    skipNumbers(2 * (int) in.length());
+                }
                 case FUNCTIONS -> {
                     in.string();
                     visitor.unsupported(database, ByteString.EMPTY, NO_FUNCTIONS);

@@ -1,8 +1,5 @@
 package io.aitta.transfer.redis;
 
-import com.google.common.collect.Range;
-import com.google.common.collect.RangeMap;
-import com.google.common.collect.TreeRangeMap;
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
@@ -25,22 +22,14 @@ import redis.clients.jedis.exceptions.JedisDataException;
 final class ComparedRedis implements AutoCloseable {
     private final Closer connections = Closer.create();
     private final List<RedisSource> primaries = new ArrayList<>();
-    private final RangeMap<Integer, RedisSource> owners = TreeRangeMap.create();
+    private final Map<Integer, RedisSource> owners = new HashMap<>();
 
     /** Must be called first. */
     void connect(RedisAddress address) throws IOException {
-        var seed = open(address);
-        if (!seed.isClusterNode()) {
-            primaries.add(seed);
-            owners.put(Range.all(), seed);
-            return;
-        }
-        var shards = RedisCluster.shardsOf(seed);
-        var cluster = new RedisCluster(address, shards);
-        for (String slots : shards) {
-            var primary = open(cluster.primaryOf(slots));
+        for (var shard : Shards.of(address)) {
+            var primary = open(shard.address());
             primaries.add(primary);
-            RedisCluster.parse(slots).asRanges().forEach(range -> owners.put(range, primary));
+            shard.slots().stream().forEach(slot -> owners.put(slot, primary));
         }
     }
 

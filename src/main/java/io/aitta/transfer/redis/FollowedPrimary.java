@@ -1,24 +1,20 @@
 package io.aitta.transfer.redis;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
-import com.google.common.collect.ImmutableRangeSet;
-import com.google.common.collect.Range;
-import com.google.common.collect.RangeSet;
-import io.aitta.common.SlotRange;
-import io.aitta.kv.rows.LiveImportState;
+import io.aitta.transfer.redis.Shards.Shard;
+import java.io.Closeable;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import redis.clients.jedis.exceptions.JedisException;
 
 /**
  * One replication stream of an import: that of a single Redis server, or that of one shard of a Redis Cluster, from
- * whichever node is currently the shard's primary. {@link LiveImport} advances the positions. Not thread-safe.
+ * whichever node is currently the shard's primary. {@link ImportState} advances the positions. Not thread-safe.
  */
-final class FollowedPrimary implements AutoCloseable {
+final class FollowedPrimary implements Closeable {
     /** How long no client must have written to Redis before {@code --finish} ends the import. */
     private static final Duration QUIET = Duration.ofSeconds(1);
 
@@ -26,31 +22,29 @@ final class FollowedPrimary implements AutoCloseable {
      * A position between two transactions of the replication stream.
      *
      * @param database the Redis database that is selected at this position
-     * @param changes the number of snapshot keys and commands before this position
+     * @param changes the number of commands before this position
      */
     record Position(long offset, int database, long changes) {}
 
     /**
-     * What the progress file stores about one primary.
+     * What the progress file stores about one primary. Release 0.2.0 wrote none of the last three components, and no
+     * slots for a single server.
      *
-     * @param slots the slots of the shard, in the notation of {@link RedisCluster}; null for a single server
+     * @param slots the slots of its {@link Coverage}
+     * @param outdated the outdated keys of its {@link Coverage}
      */
-    record Progress(@Nullable String slots, String replicationId, Position applied) {
-        static Progress start(@Nullable String slots) {
-            return new Progress(slots, ReplicationLink.NO_HISTORY, new Position(LiveImportState.START, 0, 0));
-        }
-    }
+    record Progress(
+            @Nullable String slots,
+            String replicationId,
+            Position applied,
+            @Nullable Integer source,
+            @Nullable String node,
+            @Nullable List<String> outdated) {}
 
-    /** The index of this primary among the import's sources. Each partition stores one position for each source. */
+    /** The number under which each partition stores its position in this stream. */
     final int source;
 
-    private final @Nullable String slots;
-    private final RangeSet<Integer> slotSet;
-
-    /** The Redis Cluster that the shard belongs to; null for a single server. */
-    private final @Nullable RedisCluster cluster;
-
-    String replicationId;
+    final Coverage coverage;
 
     // How far the stream has been read from Redis, sent to the tables, and applied. Invariant: applied <= sent <= read.
     Position read;
@@ -60,9 +54,12 @@ final class FollowedPrimary implements AutoCloseable {
     /** The failed attempts to connect since the last successful one. */
     int reconnects;
 
-    /** The {@link System#nanoTime} before which no attempt to connect is made. */
-    long reconnectNanos = System.nanoTime();
+    /** The time before which no attempt to connect is made. */
+    long reconnectNanos;
 
+    private final ImportHost host;
+    private String replicationId;
+    private String node;
     private RedisAddress address;
 
     // Both are null while there is no connection to the primary.
@@ -72,48 +69,51 @@ final class FollowedPrimary implements AutoCloseable {
     private long writtenNanos;
     private long deletedNanos;
 
-    /** @param cluster null for a single server */
-    FollowedPrimary(int source, Progress progress, RedisAddress seed, @Nullable RedisCluster cluster) {
-        this.source = source;
-        this.cluster = cluster;
+    /** @param defaultSource the source if the progress names none */
+    FollowedPrimary(ImportHost host, RedisAddress seed, int defaultSource, Progress progress) {
+        this.host = host;
         address = seed;
-        slots = progress.slots;
-        slotSet = slots == null
-                ? ImmutableRangeSet.of(Range.closed(SlotRange.ALL.first(), SlotRange.ALL.last()))
-                : RedisCluster.parse(slots);
+        source = requireNonNullElse(progress.source, defaultSource);
+        node = requireNonNullElse(progress.node, "");
+        coverage = new Coverage(
+                progress.slots == null ? Coverage.allSlots() : Coverage.parse(progress.slots),
+                requireNonNullElse(progress.outdated, List.<String>of()).stream()
+                        .map(Coverage.Key::decode)
+                        .toList());
         replicationId = progress.replicationId;
         read = sent = applied = progress.applied;
+        reconnectNanos = host.nanos();
     }
 
     Progress progress() {
-        return new Progress(slots, replicationId, applied);
+        var outdated = coverage.outdated().stream().map(Coverage.Key::encode).toList();
+        return new Progress(Coverage.format(coverage.slots()), replicationId, applied, source, node, outdated);
     }
 
-    /** The address of the last attempt to connect; before the first attempt, the address that the user gave. */
+    /** The address of the last connection; before the first one, the address that the user gave. */
     RedisAddress address() {
         return address;
     }
 
-    boolean owns(int slot) {
-        return slotSet.contains(slot);
+    /** The {@link Shard#node} of the last connection. */
+    String node() {
+        return node;
     }
 
-    int firstSlot() {
-        return slotSet.span().lowerEndpoint();
+    String replicationId() {
+        return replicationId;
     }
 
-    /** Finds the current primary, and opens a replication link to it. The caller must then {@code attach} the link. */
-    ReplicationLink connect(Path spoolDirectory) throws IOException {
-        if (cluster != null) {
-            address = cluster.primaryOf(requireNonNull(slots));
-        }
-        link = new ReplicationLink(address, spoolDirectory);
-        lag = new ReplicationLag(address);
-        writtenNanos = deletedNanos = System.nanoTime();
-        if (cluster != null) {
-            checkCluster();
-        }
-        return link;
+    /** Continues with a link that is at the position {@link #read}, and closes the previous link. */
+    void use(Shard shard, ReplicationLink next) throws IOException {
+        close();
+        address = shard.address();
+        node = shard.node();
+        replicationId = next.replicationId();
+        link = next;
+        lag = new ReplicationLag(host, address, replicationId);
+        writtenNanos = deletedNanos = host.nanos();
+        reconnects = 0;
     }
 
     /** The replication link; null while there is no connection to the primary. */
@@ -127,21 +127,17 @@ final class FollowedPrimary implements AutoCloseable {
         return requireNonNull(lag, "there is no connection to the primary");
     }
 
-    /** Runs {@link RedisCluster#check} on this primary. Must only be called while connected to a shard of a cluster. */
-    List<Long> checkCluster() throws IOException {
-        try {
-            return requireNonNull(cluster).check(lag().connection(), requireNonNull(slots));
-        } catch (JedisException e) {
-            throw RedisRows.failure(e);
-        }
+    /** Whether the primary is connected, and all changes that it had made by this time are applied. */
+    boolean hasReached(long nanos) {
+        return lag != null && lag.reachedNanos().stream().anyMatch(reached -> reached - nanos >= 0);
     }
 
     /** Records when the stream last had a client's write, or only deletions, for {@link #haveWritersStopped}. */
     void saw(RedisTransaction transaction) {
         if (transaction.isFromWriter()) {
-            writtenNanos = System.nanoTime();
+            writtenNanos = host.nanos();
         } else if (!transaction.commands().isEmpty()) {
-            deletedNanos = System.nanoTime();
+            deletedNanos = host.nanos();
         }
     }
 
@@ -151,19 +147,15 @@ final class FollowedPrimary implements AutoCloseable {
      * counter of writes decides.
      */
     boolean haveWritersStopped() {
-        if (link == null) {
-            return false;
-        }
-        long quietSince = lag().reachedNanos() - QUIET.toNanos();
-        return writtenNanos - quietSince <= 0
-                && (deletedNanos - quietSince <= 0 || lag().writtenNanos() - quietSince <= 0);
+        long quiet = QUIET.toNanos();
+        return hasReached(writtenNanos + quiet)
+                && (hasReached(deletedNanos + quiet) || hasReached(lag().writtenNanos() + quiet));
     }
 
-    /** Disconnects from the primary. {@link #connect} may be called again afterwards. */
+    /** Disconnects from the primary. {@link #use} may be called again afterwards. */
     @Override
     public void close() throws IOException {
-        try (var closedLink = link;
-                var closedLag = lag) {
+        try (var closed = link) {
             link = null;
             lag = null;
         }

@@ -3,10 +3,7 @@ package io.aitta.transfer.redis;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.client.AittaTable;
-import io.aitta.client.KeyRange;
-import io.aitta.client.ScanOptions;
-import io.aitta.client.ScanPage;
+import io.aitta.client.AittaException;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.ReplayCommand;
@@ -17,26 +14,29 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.WriteWindow;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * A table that follows a database of Redis, and the writes that are waiting to be sent to it. Each partition stores its
  * position in the stream of each source, that is, of each Redis primary ({@link ReplayCommand}). Positions are
- * replication offsets, or negative for the rows of a snapshot. The partitions themselves report which slots they own,
+ * replication offsets, or negative for the import's own writes. The partitions themselves report which slots they own,
  * so a split is handled without reading the topology. Not thread-safe.
  */
 final class FollowedTable {
     /** The value of {@link Command#slot} for a command that is sent to every partition. */
     static final int ALL_SLOTS = -1;
+
+    private static final int[] NUMBER_IN_SLOT = findNumberInEachSlot();
 
     /**
      * A Redis command, and the slot by which it is routed.
@@ -55,9 +55,18 @@ final class FollowedTable {
         }
     }
 
-    private final AittaTable table;
+    /** What the import decides about the commands of this table. */
+    interface Rules {
+        /** Whether to send a command. It is asked right before each attempt, in the order of the source's stream. */
+        boolean admits(int source, Command command);
+
+        /** Receives a write that the table cannot apply. If this method returns normally, the write is skipped. */
+        void rejected(int source, Write write, AittaException failure);
+    }
+
+    private final ImportHost.Table table;
     private final String run;
-    private final BiConsumer<Write, String> onRejected;
+    private final Rules rules;
 
     /**
      * The table's partitions, by their first slot. They cover all slots, but some may have been split since they were
@@ -65,21 +74,17 @@ final class FollowedTable {
      */
     private final TreeMap<Integer, Partition> partitions = new TreeMap<>();
 
-    private final Map<Integer, ByteString> keysBySlot = new HashMap<>();
-
     /** The writes that have not been sent yet, by source. */
     private Map<Integer, List<Write>> waiting = new TreeMap<>();
 
     /**
      * @param known the partitions that {@link #partitions()} has returned before the import was interrupted; empty for
      *     a table that is not claimed yet
-     * @param onRejected gets a write that the table cannot apply, and the reason. If it returns normally, the write is
-     *     skipped
      */
-    FollowedTable(AittaTable table, String run, List<Partition> known, BiConsumer<Write, String> onRejected) {
+    FollowedTable(ImportHost.Table table, String run, List<Partition> known, Rules rules) {
         this.table = table;
         this.run = run;
-        this.onRejected = onRejected;
+        this.rules = rules;
         partitions.put(0, new Partition(SlotRange.ALL, new TreeMap<>()));
         known.forEach(partition -> partitions.put(partition.slots.first(), partition));
     }
@@ -99,6 +104,12 @@ final class FollowedTable {
         var states = new ArrayList<Following>();
         forEachPartition(SlotRange.ALL, slot -> status(slot).ifPresent(states::add));
         return states;
+    }
+
+    /** The position of a source in the first partition, which must follow this import. */
+    long positionOf(int source) {
+        var state = status(0).filter(known -> known.getRun().equals(run)).orElseThrow(this::lost);
+        return LiveImportState.positionOf(state, source);
     }
 
     private Optional<Following> status(int slot) {
@@ -135,26 +146,36 @@ final class FollowedTable {
     }
 
     private RedisReply follow(int slot, Object... arguments) {
-        return table.execute(Element.of("FOLLOW")
-                        .and(Element.of(arguments).items())
-                        .and(Element.of("KEY", keyIn(slot)).items())
-                        .items())
-                .await();
+        var command = Element.of("FOLLOW")
+                .and(Element.of(arguments).items())
+                .and(Element.of("KEY", keyIn(slot)).items());
+        var replies = new ArrayList<RedisReply>(1);
+        var window = new WriteWindow<RedisReply>(1, Pump.TRIES);
+        window.add(0, () -> table.execute(command.items()), (reply, failure) -> {
+            if (failure != null) {
+                throw failure;
+            }
+            replies.add(reply);
+        });
+        window.settle();
+        return replies.get(0);
     }
 
-    /**
-     * Returns some key that hashes to the slot, by which a command can be routed to the slot's partition. The search
-     * takes a few milliseconds, so the result is cached.
-     */
-    private ByteString keyIn(int slot) {
-        return keysBySlot.computeIfAbsent(slot, missing -> {
-            for (int number = 0; ; number++) {
-                var key = ByteString.copyFromUtf8(Integer.toString(number));
-                if (KeyHash.slotOf(key.toByteArray()) == slot) {
-                    return key;
-                }
+    /** Returns some key that hashes to the slot, by which a command can be routed to the slot's partition. */
+    private static ByteString keyIn(int slot) {
+        return ByteString.copyFromUtf8(Integer.toString(NUMBER_IN_SLOT[slot]));
+    }
+
+    private static int[] findNumberInEachSlot() {
+        var numbers = new int[KeyHash.SLOTS];
+        for (int number = 1, missing = numbers.length; missing > 0; number++) {
+            int slot = KeyHash.slotOf(Integer.toString(number).getBytes(StandardCharsets.US_ASCII));
+            if (numbers[slot] == 0) {
+                numbers[slot] = number;
+                missing--;
             }
-        });
+        }
+        return numbers;
     }
 
     /**
@@ -168,13 +189,13 @@ final class FollowedTable {
             boolean hasSnapshot = before.stream()
                     .flatMap(state -> state.getPositionsList().stream())
                     .anyMatch(position -> position >= 0);
-            if (hasSnapshot || before.size() < partitions.size() && hasKeys()) {
+            if (hasSnapshot || before.size() < partitions.size() && hasKey(any -> true)) {
                 throw new TransferFailure("table '" + name() + "' is not empty; "
                         + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
                         + "delete its keys with 'aitta -t " + name() + " flush'");
             }
             // Flush even a table that looks empty: it may have expired keys, which REPLAY would see.
-            table.flush().await();
+            table.flush();
         }
         forEachPartition(SlotRange.ALL, slot -> {
             follow(slot, "START", run, LiveImportState.START);
@@ -184,13 +205,17 @@ final class FollowedTable {
         });
     }
 
-    private boolean hasKeys() {
-        var page = new ScanPage(List.of(), ByteString.EMPTY);
-        do {
-            page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
-                    .await();
-        } while (page.entries().isEmpty() && !page.isLast());
-        return !page.entries().isEmpty();
+    /** Scans the keys that have not expired. */
+    boolean hasKey(Predicate<ByteString> matches) {
+        return table.hasKey(matches);
+    }
+
+    /** The slot ranges of the partitions that have at least one of these slots. */
+    List<SlotRange> partitionsWith(BitSet slots) {
+        return partitions.values().stream()
+                .map(Partition::slots)
+                .filter(range -> !slots.get(range.first(), range.last() + 1).isEmpty())
+                .toList();
     }
 
     /** Makes the table an ordinary table again, if it follows this run of the import. */
@@ -209,6 +234,17 @@ final class FollowedTable {
         waiting.computeIfAbsent(source, first -> new ArrayList<>()).add(write);
     }
 
+    boolean hasWaitingWrites() {
+        return !waiting.isEmpty();
+    }
+
+    /** Sends a command to each partition within a range, ahead of the waiting writes, and waits until it is applied. */
+    void applyNow(int source, long position, SlotRange range, List<ByteString> words) {
+        var window = new WriteWindow<RedisReply>(ImportState.MAX_OPERATIONS_AT_ONCE, Pump.TRIES);
+        send(window, source, range, List.of(new Write(position, List.of(new Command(ALL_SLOTS, words)))));
+        window.settle();
+    }
+
     /**
      * Sends the waiting writes, as one operation for each source and partition. All writes that were sent before must
      * have completed.
@@ -224,6 +260,9 @@ final class FollowedTable {
         var byPartition = new LinkedHashMap<SlotRange, List<Write>>();
         for (Write write : writes) {
             for (Command command : write.commands) {
+                if (!rules.admits(source, command)) {
+                    continue;
+                }
                 var receivers = command.slot == ALL_SLOTS
                         ? within(range)
                         : List.of(partitions.floorEntry(command.slot).getValue());
@@ -245,7 +284,7 @@ final class FollowedTable {
 
     private void sendToPartition(WriteWindow<RedisReply> window, int source, SlotRange slots, List<Write> writes) {
         var command = replay(source, slots, writes);
-        window.add(new Element(command).bytes(), () -> RowWriter.execute(table, command), (reply, failure) -> {
+        window.add(new Element(command).bytes(), () -> table.execute(command), (reply, failure) -> {
             if (failure == null && reply.getInteger() == ReplayCommand.NOT_FOLLOWING) {
                 throw lost();
             } else if (failure == null && reply.getInteger() == ReplayCommand.OTHER_SLOTS) {
@@ -257,7 +296,7 @@ final class FollowedTable {
             } else if (!RowWriter.BAD_KEY.contains(failure.reason())) {
                 throw failure;
             } else if (writes.size() == 1) {
-                onRejected.accept(writes.get(0), failure.getMessage());
+                rules.rejected(source, writes.get(0), failure);
             } else {
                 // Bisect to find the write that is at fault. If the writes only exceed a limit together, the halves
                 // succeed.
@@ -295,6 +334,6 @@ final class FollowedTable {
     private TransferFailure lost() {
         return new TransferFailure("table '" + name()
                 + "' no longer follows this import, because of --finish, --detach, FOLLOW STOP, a flush, a restore,"
-                + " or another import" + LiveImport.START_AGAIN);
+                + " or another import. Unless applications use the table by now, " + LiveImport.START_AGAIN);
     }
 }

@@ -116,34 +116,9 @@ final class RedisSource implements AutoCloseable {
         connection = address.connect();
     }
 
-    RedisAddress address() {
-        return address;
-    }
-
-    boolean isClusterNode() {
-        return info("cluster", "cluster_enabled").orElse("0").equals("1");
-    }
-
-    /** The reply to CLUSTER NODES. */
-    String clusterNodes() {
-        return call("CLUSTER", "NODES").text();
-    }
-
     /** The server's run id. It changes when the server restarts, which invalidates SCAN cursors. */
     String runId() {
         return info("server", "run_id").orElse("");
-    }
-
-    /** Returns a numeric field of INFO replication. */
-    long replication(String field) {
-        return Long.parseLong(info("replication", field)
-                .orElseThrow(() -> new JedisDataException("INFO has no " + field + "; Redis 5 or later is needed")));
-    }
-
-    /** A number that changes when a client writes, to any database, but not when keys expire or are evicted. */
-    long writeCounter() {
-        return Long.parseLong(info("persistence", "rdb_changes_since_last_save")
-                .orElseThrow(() -> new JedisDataException("INFO has no rdb_changes_since_last_save")));
     }
 
     private Optional<String> info(String section, String field) {

@@ -2,16 +2,17 @@ package io.aitta.transfer.redis;
 
 import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.rdb.RdbFile;
 import io.aitta.kv.types.Element;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
-import java.util.Optional;
+import java.util.Locale;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What Redis has done atomically, as read from its replication stream: a command, a MULTI or a script. Redis replicates
@@ -27,14 +28,17 @@ final class RedisTransaction {
      */
     private static final Set<String> DELETIONS = Set.of("DEL", "UNLINK", "HDEL");
 
+    /** A payload of FUNCTION DUMP without functions has only a version and a checksum. */
+    private static final int EMPTY_DUMP_BYTES = 10;
+
     private final RedisAddress address;
     private final Set<Integer> followed;
     private final SortedMap<Integer, List<List<ByteString>>> commands = new TreeMap<>();
     private final List<Unsupported> unsupported = new ArrayList<>(0);
+    private final BitSet flushedSlots = new BitSet(0);
     private int database;
     private boolean isOpen;
     private boolean isFromWriter;
-    private @Nullable String slotMove;
 
     private RedisTransaction(RedisAddress address, Set<Integer> followed, int database) {
         this.address = address;
@@ -64,12 +68,9 @@ final class RedisTransaction {
         return unsupported;
     }
 
-    /**
-     * The name of a command in this transaction with which a node of a Redis Cluster has received or deleted the keys
-     * of a slot; empty if there is none.
-     */
-    Optional<String> slotMove() {
-        return Optional.ofNullable(slotMove);
+    /** The slots whose keys a node of a Redis Cluster has deleted without naming the keys. */
+    BitSet flushedSlots() {
+        return flushedSlots;
     }
 
     /** The database that is selected after this transaction. */
@@ -90,15 +91,19 @@ final class RedisTransaction {
             // PFDEBUG changes only how a HyperLogLog is encoded.
             case "PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT", "PFDEBUG" -> {}
             case "FUNCTION" -> addFunction(command);
-            case "CLUSTER", "TRIMSLOTS", "SFLUSH" -> slotMove = word(command, 0);
-            case "RESTORE-ASKING" -> {
-                slotMove = word(command, 0);
+            case "CLUSTER" -> {
+                if (word(command, 1).equals("FLUSHSLOT")) {
+                    flushedSlots.set(number(command, 2));
+                }
+            }
+            case "TRIMSLOTS" -> addFlushedRanges(command, 3);
+            case "SFLUSH" -> addFlushedRanges(command, 1);
+            case "RESTORE-ASKING" ->
                 add(
                         database,
                         Element.of("RESTORE")
                                 .and(command.subList(1, command.size()))
                                 .items());
-            }
             case "FLUSHALL" -> {
                 followed.forEach(each -> add(each, command));
                 List.copyOf(commands.keySet()).stream()
@@ -120,9 +125,21 @@ final class RedisTransaction {
         }
     }
 
-    /** Aitta has no functions, so deleting them changes nothing. */
+    /** @param from the position of the first pair of a first and a last slot. One option may follow the pairs */
+    private void addFlushedRanges(List<ByteString> command, int from) {
+        for (int i = from; i + 1 < command.size(); i += 2) {
+            flushedSlots.set(number(command, i), number(command, i + 1) + 1);
+        }
+    }
+
+    /**
+     * Aitta has no functions, so deleting them changes nothing. Neither does restoring none, as the target of an atomic
+     * slot migration does.
+     */
     private void addFunction(List<ByteString> command) {
-        if (!Set.of("DELETE", "FLUSH").contains(word(command, 1))) {
+        boolean restoresNone =
+                word(command, 1).equals("RESTORE") && command.get(2).size() <= EMPTY_DUMP_BYTES;
+        if (!restoresNone && !Set.of("DELETE", "FLUSH").contains(word(command, 1))) {
             unsupported.add(new Unsupported(
                     database, ByteString.EMPTY, "FUNCTION " + word(command, 1) + ": " + RdbFile.NO_FUNCTIONS));
         }
@@ -173,6 +190,16 @@ final class RedisTransaction {
             }
         }
         return command;
+    }
+
+    /** The keys among the arguments of a command; none if Aitta does not know the command. */
+    static List<ByteString> keysOf(List<ByteString> command) {
+        if (command.isEmpty()) {
+            return List.of();
+        }
+        return DataCommands.find(word(command, 0).toLowerCase(Locale.ROOT))
+                .map(known -> known.keysOf(known.with(command.subList(1, command.size()))))
+                .orElse(List.of());
     }
 
     static String word(List<ByteString> command, int position) {

@@ -5,87 +5,91 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.rdb.RdbFile;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.RedisReply;
-import java.io.BufferedInputStream;
+import java.io.Closeable;
 import java.io.DataInputStream;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.Socket;
-import java.net.SocketTimeoutException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 
 /**
- * A connection on which Redis treats this process as a replica (PSYNC). A thread spools whatever arrives to a temporary
- * file, so that Redis neither keeps its fork nor buffers changes while the Aitta cluster is slower than Redis. Not
- * thread-safe.
+ * A connection on which Redis treats this process as a replica (PSYNC), but as one that nobody relies on. It always
+ * acknowledges offset 0, so FAILOVER does not choose it, and WAIT does not count it. Not thread-safe.
  *
  * <p>The library redis-replicator is not used. It only logs the commands that it does not know, acknowledges what it has
- * read rather than what is applied, and would be a second decoder of RDB.
+ * read, and would be a second decoder of RDB.
  */
-final class ReplicationLink implements AutoCloseable {
-    /** The replication id that asks for a snapshot. */
-    static final String NO_HISTORY = "?";
-
-    private static final int BUFFER_BYTES = 64 << 10;
-    private static final int POLL_MILLIS = 50;
-    private static final Duration HEARTBEAT = Duration.ofSeconds(1);
+final class ReplicationLink implements Closeable {
+    private static final String NO_HISTORY = "?";
 
     /**
-     * How long Redis may be silent before the link counts as broken. This is the default repl-timeout of Redis, which
-     * sends a PING every 10 s.
+     * The address under which Redis lists this replica. It is not a valid host name, so Sentinel does not record the
+     * import as a replica, which it would remember as down for ever.
      */
-    private static final Duration SILENCE = Duration.ofSeconds(60);
+    private static final String ANNOUNCED_ADDRESS = "(aitta-import)";
 
     /**
      * The newest Valkey whose snapshots {@link RdbFile} reads. A replica that names no version gets the format of Redis 7.2,
      * and is disconnected if a key does not fit that format.
      */
-    private static final String VALKEY_VERSION = "9.1.0";
+    private static final String SNAPSHOT_VERSION = "9.1.0";
+
+    /**
+     * The version that the link names once the format of its snapshot is decided. In Valkey, CLUSTER SETSLOT waits until
+     * each replica of a later version has acknowledged it, and fails otherwise.
+     */
+    private static final String STREAM_VERSION = "7.2.0";
 
     private static final String END_MARK = "$EOF:";
 
-    private final Socket socket;
-    private final Spool spool;
+    private final ImportHost.Feed feed;
     private final CountingInputStream in;
-
-    @SuppressWarnings("NullAway.Init") // Set by attach().
-    private String replicationId;
-
-    private boolean hasSnapshot;
+    private final List<ByteString> heartbeat;
+    private final String replicationId;
+    private final boolean hasSnapshot;
     private long offset;
-    private volatile long acknowledged;
 
-    ReplicationLink(RedisAddress address, Path spoolDirectory) throws IOException {
-        spool = new Spool(spoolDirectory);
-        in = new CountingInputStream(new BufferedInputStream(spool, BUFFER_BYTES));
+    /** Asks for a snapshot, and the changes after it. */
+    static ReplicationLink withSnapshot(ImportHost host, RedisAddress server) throws IOException {
+        return after(host, server, NO_HISTORY, -2);
+    }
+
+    /** Asks for the changes after an offset. If Redis does not have them, it {@link #hasSnapshot sends a snapshot}. */
+    static ReplicationLink after(ImportHost host, RedisAddress server, String knownId, long knownOffset)
+            throws IOException {
+        var feed = host.openFeed(server);
         try {
-            socket = address.openSocket();
+            return new ReplicationLink(feed, knownId, knownOffset);
         } catch (IOException | RuntimeException e) {
-            spool.close();
+            feed.close();
             throw e;
         }
     }
 
-    /** Asks for the changes after an offset. If Redis does not have them, it {@link #hasSnapshot sends a snapshot}. */
-    void attach(String knownId, long knownOffset) throws IOException {
-        send("REPLCONF", "capa", "eof", "capa", "psync2");
-        // Redis rejects a PSYNC that is pipelined.
-        status(socket.getInputStream());
-        send("REPLCONF", "version", VALKEY_VERSION);
-        // The reply is an error unless the server is Valkey 8 or later.
-        Resp.read(socket.getInputStream());
-        send("PSYNC", knownId, knownOffset + 1);
-        var receiver = new Thread(this::receive, "aitta-redis-replica");
-        receiver.setDaemon(true);
-        receiver.start();
+    /** Each command waits for its reply, because Redis rejects a PSYNC that is pipelined. */
+    private ReplicationLink(ImportHost.Feed feed, String knownId, long knownOffset) throws IOException {
+        this.feed = feed;
+        in = new CountingInputStream(feed.in());
+        feed.send(Element.of("REPLCONF", "capa", "eof", "capa", "psync2").items());
+        status(in);
+        feed.send(Element.of("REPLCONF", "ip-address", ANNOUNCED_ADDRESS).items());
+        Resp.read(in);
+        boolean hasVersion = false;
+        if (knownId.equals(NO_HISTORY)) {
+            feed.send(Element.of("REPLCONF", "version", SNAPSHOT_VERSION).items());
+            // The reply is an error unless the server is Valkey 8 or later.
+            hasVersion = Resp.read(in).getKind() == RedisReply.Kind.STATUS;
+        }
+        feed.send(Element.of("PSYNC", knownId, knownOffset + 1).items());
         String[] reply = status(in).split(" ");
         hasSnapshot = reply[0].equals("FULLRESYNC");
         replicationId = reply.length > 1 ? reply[1] : knownId;
         offset = hasSnapshot ? Long.parseLong(reply[2]) : knownOffset;
+        // Valkey disconnects a replica whose command has a reply. A REPLCONF that ends with ACK has none.
+        heartbeat = hasVersion
+                ? Element.of("REPLCONF", "version", STREAM_VERSION, "ACK", 0).items()
+                : Element.of("REPLCONF", "ACK", 0).items();
+        feed.repeat(heartbeat);
     }
 
     private static String status(InputStream in) throws IOException {
@@ -125,12 +129,14 @@ final class ReplicationLink implements AutoCloseable {
         if (!end.equals(header)) {
             throw new IllegalArgumentException("it does not end where Redis has announced");
         }
+        // After a diskless transfer, Redis holds back the changes until the next acknowledgement.
+        feed.repeat(heartbeat);
         return database;
     }
 
     /** Returns whether a command has begun to arrive, after waiting at most this long. */
     boolean awaitCommand(long millis) throws IOException {
-        return in.available() > 0 || spool.await(millis);
+        return feed.await(millis);
     }
 
     List<ByteString> readCommand() throws IOException {
@@ -143,55 +149,8 @@ final class ReplicationLink implements AutoCloseable {
         return command.stream().map(RedisReply::getText).toList();
     }
 
-    /** Tells Redis up to which offset its changes are applied. Redis uses this for INFO and WAIT. */
-    void acknowledge(long appliedOffset) {
-        acknowledged = appliedOffset;
-    }
-
-    private void receive() {
-        var buffer = new byte[BUFFER_BYTES];
-        long heardNanos = System.nanoTime();
-        long toldNanos = heardNanos;
-        long told = 0;
-        try {
-            socket.setSoTimeout(POLL_MILLIS);
-            while (System.nanoTime() - heardNanos < SILENCE.toNanos()) {
-                if (receiveSome(buffer)) {
-                    heardNanos = System.nanoTime();
-                }
-                if (acknowledged != told || System.nanoTime() - toldNanos > HEARTBEAT.toNanos()) {
-                    told = acknowledged;
-                    toldNanos = System.nanoTime();
-                    send("REPLCONF", "ACK", told);
-                }
-            }
-            spool.end(new IOException("Redis has sent nothing for " + SILENCE.toSeconds() + " s"));
-        } catch (IOException e) {
-            spool.end(e);
-        }
-    }
-
-    private boolean receiveSome(byte[] buffer) throws IOException {
-        try {
-            int count = socket.getInputStream().read(buffer);
-            if (count < 0) {
-                throw new EOFException("Redis has closed the connection");
-            }
-            spool.append(ByteBuffer.wrap(buffer, 0, count));
-            return true;
-        } catch (SocketTimeoutException idle) {
-            return false;
-        }
-    }
-
-    private void send(Object... command) throws IOException {
-        Resp.write(socket.getOutputStream(), Element.of(command).items());
-    }
-
     @Override
     public void close() throws IOException {
-        try (spool) {
-            socket.close();
-        }
+        feed.close();
     }
 }

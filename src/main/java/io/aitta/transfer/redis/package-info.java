@@ -4,7 +4,11 @@
  *
  * <p>{@link io.aitta.transfer.redis.LiveImport} acts as a replica of Redis ({@code import --follow}). It does not
  * use a {@code Pump}: its writes are not idempotent, so each partition stores its own position, in the same operation
- * as the changes. In the other direction, {@link io.aitta.transfer.redis.RedisExporter} uses a {@code Pump} for the
+ * as the changes. {@code ImportLoop} follows the streams, {@code Coverage} says which keys they keep current, and
+ * {@code Snapshots} loads the others. All input and output goes through {@code ImportHost}, so the import runs in a
+ * simulator.
+ *
+ * <p>In the other direction, {@link io.aitta.transfer.redis.RedisExporter} uses a {@code Pump} for the
  * first copy and then follows the binlogs, and Redis stores the position.
  *
  * <p>{@link io.aitta.transfer.redis.Comparison} compares the two sides of a migration in either direction.

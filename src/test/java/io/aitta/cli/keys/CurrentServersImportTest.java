@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class CurrentServersImportTest extends SingleNodeFixture {
     private static final String LIBRARY = "#!lua name=library\nredis.register_function('f', function() return 1 end)";
 
-    /** Only a node of a Redis Cluster runs these. The importer stops at them, as at the commands that it cannot apply. */
+    /** Only a node of a Redis Cluster runs these. The importer loads their slots again. */
     private static final Set<String> OF_CLUSTERS = Set.of("trimslots", "cluster|flushslot");
 
     private final Shell shell = new Shell(endpoints());
@@ -84,7 +84,8 @@ class CurrentServersImportTest extends SingleNodeFixture {
                 .forEach(this::succeed);
 
         assertThat(importing("--finish").err())
-                .contains("FUNCTION LOAD: functions are not supported", "--on-error skip");
+                .contains("FUNCTION LOAD: functions are not supported", "--on-error skip")
+                .doesNotContain("from a new snapshot");
         var skipping = importing("--finish --on-error skip");
         assertThat(skipping.out()).as(skipping.err()).endsWith("failed 5\n");
         assertThat(skipping.err())
@@ -211,7 +212,7 @@ class CurrentServersImportTest extends SingleNodeFixture {
 
         @Override
         public void warn(String sentence) {
-            throw new AssertionError(sentence);
+            assertThat(sentence).contains("will not reject FAILOVER");
         }
     }
 

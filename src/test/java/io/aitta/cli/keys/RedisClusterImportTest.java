@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RealRedis;
+import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import java.io.IOException;
@@ -22,6 +23,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Follows a real Redis Cluster into a table. */
 @Tag("slow")
@@ -32,6 +35,7 @@ class RedisClusterImportTest extends SingleNodeFixture {
     private final Shell shell = new Shell(endpoints());
     private final RespClient table = new RespClient(aitta.redisAddress());
     private final List<RealRedis> nodes = new ArrayList<>();
+    private Current kind = Current.REDIS_8;
 
     @TempDir
     private Path directory;
@@ -51,7 +55,7 @@ class RedisClusterImportTest extends SingleNodeFixture {
         awaitReplica(replica);
         createTable("7", 2);
         table.call("SELECT", "7");
-        try (var valkey = RealRedis.Current.VALKEY.start(directory)) {
+        try (var valkey = Current.VALKEY.start(directory)) {
             String export = "-t 7 export redis://127.0.0.1:" + valkey.address().getPort();
             var connections =
                     nodes.stream().map(node -> new RespClient(node.address())).toList();
@@ -101,37 +105,57 @@ class RedisClusterImportTest extends SingleNodeFixture {
         }
     }
 
-    /** The key b has slot 3300, and the key a has slot 15495. */
-    @Test
-    void aFlushOfOneShardOrASlotThatMovesStopsTheImport() throws IOException {
-        startCluster("0 8000", "8001 16383", "");
+    /** The key b has slot 3300, the key c has slot 7365, and the key a has slot 15495. */
+    @ParameterizedTest
+    @EnumSource
+    void theImportFollowsSlotsThatMoveAndAShardThatIsFlushed(Current current) throws IOException {
+        kind = current;
+        startCluster("0 8000", "8001 16383", "", "");
         var first = nodes.get(0).client();
-        var empty = nodes.get(2).client();
+        var second = nodes.get(1).client();
+        var added = nodes.get(2).client();
+        // Only a primary of Valkey that has a real replica waits for its replicas in SETSLOT.
+        assertThat(nodes.get(3).client().call("CLUSTER", "REPLICATE", idOf(first)))
+                .isEqualTo("OK");
+        awaitReplica(nodes.get(3).client());
         assertThat(shell.runLine("export redis://127.0.0.1:" + portOf(0)).err()).contains("a node of a Redis Cluster");
-        try (var importer = new RunningCommand(shell, importing("--follow"))) {
+        createTable("7", 2);
+        table.call("SELECT", "7");
+        first.call("SET", "{c}flushed", "1");
+        try (var importer = new RunningCommand(shell, importing("-t 7 --follow"))) {
             awaitChange(importer, "a");
             awaitChange(importer, "b");
-            first.call("FLUSHDB");
-            assertThat(importer.exit().err()).contains("has sent FLUSHDB", "only one shard");
-        }
-        shell.runLine(importing("--detach")).prints("detached default\n");
-        assertThat(table.call("FOLLOW", "STATUS")).isNull();
-        assertThat(shell.runLine(importing("--follow")).err()).contains("is not empty");
+            first.call("RPUSH", "{b}list", "x");
+            succeed(added, "CLUSTER SETSLOT 3300 IMPORTING " + idOf(first));
+            String timeout = kind == Current.VALKEY ? " TIMEOUT 30000" : "";
+            succeed(first, "CLUSTER SETSLOT 3300 MIGRATING " + idOf(added) + timeout);
+            for (String key : List.of("b", "{b}list")) {
+                succeed(first, "MIGRATE 127.0.0.1 " + portOf(2) + " " + key + " 0 60000");
+            }
+            String owner = idOf(added) + timeout;
+            List.of(added, first, second).forEach(node -> succeed(node, "CLUSTER SETSLOT 3300 NODE " + owner));
+            callOwner(List.of(added), "RPUSH", "{b}list", "y");
+            importer.await("the slot is loaded", () -> List.of("x", "y")
+                    .equals(table.call("LRANGE", "{b}list", "0", "-1")));
 
-        table.call("FLUSHDB");
-        try (var importer = new RunningCommand(shell, importing("--follow"))) {
-            awaitChange(importer, "b");
-            // The import does not follow the third node, so it only sees that the key is deleted.
-            empty.call("CLUSTER", "SETSLOT", "3300", "IMPORTING", idOf(first));
-            first.call("CLUSTER", "SETSLOT", "3300", "MIGRATING", idOf(empty));
-            assertThat(first.call("MIGRATE", "127.0.0.1", "" + portOf(2), "b", "0", "5000"))
-                    .isEqualTo("OK");
-            assertThat(importer.exit().err()).contains("is moving the slot [3300", "cannot follow a resharding");
+            succeed(first, "FLUSHDB");
+            if (kind == Current.VALKEY) {
+                succeed(second, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE " + idOf(first));
+            } else {
+                succeed(first, "CLUSTER MIGRATION IMPORT 15495 15495");
+            }
+            importer.await("the slot has moved", () -> "OK".equals(first.call("SET", "{a}moved", "1")));
         }
-        String owner = idOf(empty);
-        List.of(empty, first).forEach(node -> node.call("CLUSTER", "SETSLOT", "3300", "NODE", owner));
-        assertThat(shell.runLine(importing("--finish --on-error skip")).err())
-                .contains("the shards had the slots [0-8000, 8001-16383]", "cannot follow a resharding");
+        var finished = shell.runLine(importing("-t 7 --finish"));
+        assertThat(finished.status()).as(finished.err()).isZero();
+        nodes.remove(3).close();
+        assertThat(ExactContent.of(table))
+                .containsOnlyKeys("a", "{a}moved", "b", "{b}list")
+                .containsExactlyInAnyOrderEntriesOf(contentOfCluster());
+    }
+
+    private static void succeed(RespClient node, String command) {
+        assertThat(String.valueOf(node.call(command.split(" ")))).as(command).doesNotStartWith("-");
     }
 
     private String importing(String options) {
@@ -159,7 +183,7 @@ class RedisClusterImportTest extends SingleNodeFixture {
             String options = "--cluster-enabled yes --cluster-port " + busPort + " --cluster-config-file " + busPort
                     + ".conf --dbfilename " + busPort + ".rdb --repl-diskless-sync-delay 0 --repl-backlog-size 32mb"
                     + " --cluster-allow-replica-migration no";
-            nodes.add(RealRedis.Current.REDIS_8.start(directory, options.split(" ")));
+            nodes.add(kind.start(directory, options.split(" ")));
             var node = nodes.get(nodes.size() - 1).client();
             node.call("CLUSTER", "SET-CONFIG-EPOCH", "" + nodes.size());
             if (!range.isEmpty()) {

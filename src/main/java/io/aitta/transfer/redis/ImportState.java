@@ -1,0 +1,511 @@
+package io.aitta.transfer.redis;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.common.collect.Maps;
+import com.google.common.io.Closer;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
+import io.aitta.client.AittaException;
+import io.aitta.common.Invariant;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.LiveImportState;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.transfer.ImportResult;
+import io.aitta.transfer.Pump;
+import io.aitta.transfer.WriteWindow;
+import io.aitta.transfer.redis.FollowedPrimary.Position;
+import io.aitta.transfer.redis.FollowedTable.Command;
+import io.aitta.transfer.redis.FollowedTable.Write;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The streams and tables of a live import, and its progress file. Changes move in rounds: one operation for each primary
+ * and partition is in flight, while the next ones are collected. Not thread-safe.
+ *
+ * <p>The progress file may be behind the tables, which skip the changes that they have applied already. That suffices
+ * for everything that follows from the streams alone. Any other decision changes the <em>plan</em>: it is saved with a
+ * new generation before it takes effect, and each partition stores the generation. So an older copy of the file is
+ * rejected, and a process that another one has replaced stops.
+ *
+ * <p>The import's own writes, such as the rows of snapshots, are a source of their own. Their positions are negative,
+ * and consist of the generation and a counter. So a partition skips a late write of an earlier generation.
+ */
+final class ImportState implements Closeable {
+    static final int MAX_OPERATIONS_AT_ONCE = 256;
+
+    /** The approximate number of bytes that one round reads from each primary. */
+    static final int ROUND_BYTES = 256 << 10;
+
+    /** This allows 69 billion rows in one generation, and 134 million generations. */
+    private static final int COUNTER_BITS = 36;
+
+    private static final Duration SAVE_INTERVAL = Duration.ofMillis(200);
+    private static final Set<String> FLUSHES = Set.of("FLUSHALL", "FLUSHDB");
+
+    /**
+     * The content of the progress file, which is first written when all snapshots are loaded.
+     *
+     * @param partitions by Redis database, the partitions of its table
+     * @param finished whether {@code --finish} has applied all changes, so that the tables only remain to be released
+     * @param plan null in a file of release 0.2.0
+     */
+    record Progress(
+            String what,
+            String run,
+            List<FollowedPrimary.Progress> primaries,
+            Map<Integer, List<FollowedTable.Partition>> partitions,
+            long failed,
+            boolean finished,
+            @Nullable Plan plan) {
+        /** The same progress for the tables of these databases, with partitions that are yet to be read. */
+        Progress withTables(Set<Integer> databases) {
+            var unknown = Maps.toMap(databases, database -> List.<FollowedTable.Partition>of());
+            return new Progress(what, run, primaries, unknown, failed, finished, plan);
+        }
+
+        Plan planOrDefault() {
+            return plan != null
+                    ? plan
+                    : new Plan(primaries.get(0).slots() != null, 0, primaries.size(), primaries.size() + 1, 0);
+        }
+    }
+
+    /**
+     * @param cluster whether the source is a Redis Cluster
+     * @param ownSource the source of the import's own writes
+     * @param nextSource the lowest source that was never used
+     * @param otherChanges the keys of snapshots, and the commands of primaries that are no longer followed
+     */
+    record Plan(boolean cluster, long generation, int ownSource, int nextSource, long otherChanges) {}
+
+    final boolean isCluster;
+    final List<FollowedPrimary> primaries = new ArrayList<>();
+
+    private final ImportHost host;
+    private final RedisAddress address;
+    private final LiveImport.Target target;
+    private final boolean skipsFailures;
+    private final String what;
+    private final String run;
+    private final int ownSource;
+    private final WriteWindow<RedisReply> window = new WriteWindow<>(MAX_OPERATIONS_AT_ONCE, Pump.TRIES);
+    private final Map<Integer, FollowedTable> tables = new TreeMap<>();
+
+    private long generation;
+    private long ownWrites;
+    private int nextSource;
+    private long otherChanges;
+    private long failed;
+    private @Nullable ByteString lastFailedKey;
+
+    /** The applied positions in the progress file; null while this process has not written the file. */
+    private @Nullable List<Position> saved;
+
+    private long savedNanos;
+
+    /** The progress of an import that has not begun. */
+    static Progress start(String what, boolean isCluster) {
+        var plan = new Plan(isCluster, 0, 0, 1, 0);
+        return new Progress(what, UUID.randomUUID().toString(), List.of(), Map.of(), 0, false, plan);
+    }
+
+    ImportState(
+            ImportHost host, RedisAddress address, LiveImport.Target target, boolean skipsFailures, Progress progress) {
+        this.host = host;
+        this.address = address;
+        this.target = target;
+        this.skipsFailures = skipsFailures;
+        what = progress.what;
+        run = progress.run;
+        failed = progress.failed;
+        var plan = progress.planOrDefault();
+        isCluster = plan.cluster;
+        generation = plan.generation;
+        ownSource = plan.ownSource;
+        nextSource = plan.nextSource;
+        otherChanges = plan.otherChanges;
+        progress.primaries.forEach(known -> primaries.add(new FollowedPrimary(host, address, primaries.size(), known)));
+        progress.partitions.forEach((database, partitions) -> tables.put(database, open(database, partitions)));
+    }
+
+    long appliedChanges() {
+        return otherChanges
+                + primaries.stream()
+                        .mapToLong(primary -> primary.applied.changes())
+                        .sum();
+    }
+
+    void countSnapshotKey() {
+        otherChanges++;
+    }
+
+    ImportResult result(boolean complete) {
+        return new ImportResult(appliedChanges(), Math.max(0, appliedChanges() - failed), 0, failed, complete);
+    }
+
+    // ---- the progress file and the plan -------------------------------------------------------------------------
+
+    /** @throws UncheckedIOException so that nobody takes a local failure for a broken connection, and continues */
+    void save(boolean finished) {
+        var partitions = new TreeMap<Integer, List<FollowedTable.Partition>>();
+        tables.forEach((database, table) -> partitions.put(database, table.partitions()));
+        var streams = primaries.stream().map(FollowedPrimary::progress).toList();
+        var plan = new Plan(isCluster, generation, ownSource, nextSource, otherChanges);
+        try {
+            host.saveProgress(new Progress(what, run, streams, partitions, failed, finished, plan));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        saved = appliedPositions();
+        savedNanos = host.nanos();
+    }
+
+    void saveIfChanged(boolean atOnce) {
+        if ((atOnce || host.nanos() - savedNanos > SAVE_INTERVAL.toNanos())
+                && !appliedPositions().equals(saved)) {
+            save(false);
+        }
+    }
+
+    private List<Position> appliedPositions() {
+        return primaries.stream().map(primary -> primary.applied).toList();
+    }
+
+    /** Makes this process the only one that continues the import. */
+    void takeOver() {
+        requireNoLaterGeneration();
+        startGeneration(generation + 1);
+    }
+
+    /** Asks every partition, because a process that was killed while it took over may have reached only some. */
+    private void requireNoLaterGeneration() {
+        for (var table : tables.values()) {
+            for (var state : table.following()) {
+                if (state.getRun().equals(run)
+                        && generationOf(LiveImportState.positionOf(state, ownSource)) > generation) {
+                    throw replaced();
+                }
+            }
+        }
+    }
+
+    /**
+     * Makes the current coverages and sources durable. It skips a generation, so that it prevails over a process that
+     * takes over at the same time, and that does not know of this change.
+     */
+    void changePlan() {
+        requireNoLaterGeneration();
+        startGeneration(generation + 2);
+    }
+
+    private void startGeneration(long next) {
+        generation = next;
+        ownWrites = 0;
+        save(false);
+        tables.values().forEach(this::storeGeneration);
+    }
+
+    private void storeGeneration(FollowedTable table) {
+        table.applyNow(ownSource, nextOwnPosition(), SlotRange.ALL, List.of());
+        requireOwnGeneration(table);
+    }
+
+    private void requireOwnGeneration(FollowedTable table) {
+        if (generationOf(table.positionOf(ownSource)) > generation) {
+            throw replaced();
+        }
+    }
+
+    private long nextOwnPosition() {
+        Invariant.check(++ownWrites < 1L << COUNTER_BITS, "a generation has too many writes");
+        return LiveImportState.START + (generation << COUNTER_BITS) + ownWrites;
+    }
+
+    private static long generationOf(long ownPosition) {
+        return (ownPosition - LiveImportState.START) >>> COUNTER_BITS;
+    }
+
+    private TransferFailure replaced() {
+        return new TransferFailure("another process has continued this import, so '" + host.progressFile()
+                + "' is out of date; use the progress file of that process. If it is lost, " + LiveImport.START_AGAIN);
+    }
+
+    /** Adds a primary that covers nothing yet. */
+    FollowedPrimary addPrimary(String replicationId, long offset) {
+        if (nextSource == LiveImportState.MAX_SOURCES) {
+            throw new TransferFailure("an import can follow " + (LiveImportState.MAX_SOURCES - 1)
+                    + " shards, including those that have been removed; " + LiveImport.START_AGAIN);
+        }
+        var start = new FollowedPrimary.Progress("", replicationId, new Position(offset, 0, 0), null, null, null);
+        var primary = new FollowedPrimary(host, address, nextSource++, start);
+        primaries.add(primary);
+        return primary;
+    }
+
+    void removePrimary(FollowedPrimary primary) throws IOException {
+        drain();
+        primary.close();
+        primaries.remove(primary);
+        otherChanges += primary.applied.changes();
+        changePlan();
+    }
+
+    /** The slots that some primary covers. */
+    BitSet coveredSlots() {
+        var covered = new BitSet();
+        primaries.forEach(primary -> covered.or(primary.coverage.slots()));
+        return covered;
+    }
+
+    int outdatedKeys() {
+        return primaries.stream()
+                .mapToInt(primary -> primary.coverage.outdatedCount())
+                .sum();
+    }
+
+    // ---- the tables ---------------------------------------------------------------------------------------------
+
+    Collection<FollowedTable> tables() {
+        return tables.values();
+    }
+
+    Set<Integer> databases() {
+        return tables.keySet();
+    }
+
+    /** The table of a database, which is claimed when it is first needed. */
+    FollowedTable table(int database) {
+        var table = tables.get(database);
+        if (table == null) {
+            table = open(database, List.of());
+            if (!isCluster && target.isSharded(table.name())) {
+                throw new TransferFailure("table '" + table.name() + "' is sharded; --follow from a single Redis server"
+                        + " needs a single-partition table, in which any keys can change atomically");
+            }
+            table.claim();
+            storeGeneration(table);
+            tables.put(database, table);
+            if (saved != null) {
+                save(false);
+            }
+        }
+        return table;
+    }
+
+    private FollowedTable open(int database, List<FollowedTable.Partition> partitions) {
+        String name = target.tableOf(database);
+        if (tables.values().stream().anyMatch(table -> table.name().equals(name))) {
+            throw new TransferFailure("two databases would go into table '" + name + "'; give another --table");
+        }
+        return new FollowedTable(host.openTable(name), run, partitions, new FollowedTable.Rules() {
+            @Override
+            public boolean admits(int source, Command command) {
+                return source == ownSource
+                        || command.words().isEmpty()
+                        || primaryOf(source).coverage.admits(database, command);
+            }
+
+            @Override
+            public void rejected(int source, Write write, AittaException failure) {
+                if (write.commands().get(0).words().isEmpty()) {
+                    throw failure;
+                } else if (source == ownSource) {
+                    ownWriteRejected(database, write.commands().get(0).words(), failure);
+                } else {
+                    changeRejected(primaryOf(source), database, write, failure);
+                }
+            }
+        });
+    }
+
+    private FollowedPrimary primaryOf(int source) {
+        for (var primary : primaries) {
+            if (primary.source == source) {
+                return primary;
+            }
+        }
+        throw Invariant.broken("source %d has writes, but is not followed", source);
+    }
+
+    private void ownWriteRejected(int database, List<ByteString> words, AittaException failure) {
+        if (words.size() == 1 || failure.reason() == ErrorReason.REQUEST_TOO_SLOW) {
+            throw failure;
+        }
+        // A key that cannot even be deleted is not in the table. A large key has many rows, but fails only once.
+        var key = words.get(1);
+        if (!RedisTransaction.word(words, 0).equals("DEL") && !key.equals(lastFailedKey)) {
+            fail(database, key, String.valueOf(failure.getMessage()));
+            lastFailedKey = key;
+        }
+    }
+
+    /**
+     * A change may exceed the limits of one operation although its result fits, as the RENAME of a large collection
+     * does. So its keys are loaded from a snapshot, in parts. A key that does not fit fails there.
+     */
+    private void changeRejected(FollowedPrimary primary, int database, Write write, AittaException failure) {
+        var commands = write.commands().stream().map(Command::words).toList();
+        String problem = commands.stream()
+                        .map(words -> RedisTransaction.word(words, 0))
+                        .distinct()
+                        .collect(Collectors.joining(", "))
+                + ": " + failure.getMessage();
+        if (commands.stream().allMatch(ImportState::isUnknown)) {
+            fail(database, firstArgument(commands.get(0)), problem);
+            return;
+        }
+        for (var words : commands) {
+            if (FLUSHES.contains(RedisTransaction.word(words, 0))) {
+                primary.coverage.remove(Coverage.allSlots());
+            } else if (isUnknown(words)) {
+                fail(database, firstArgument(words), problem);
+            }
+        }
+        write.commands().forEach(command -> primary.coverage.skip(database, command));
+        changePlan();
+        target.warn(describe(database, firstArgument(commands.get(0)), problem)
+                + "; the keys of this change will be copied from a new snapshot");
+    }
+
+    private static boolean isUnknown(List<ByteString> words) {
+        return RedisTransaction.keysOf(words).isEmpty() && !FLUSHES.contains(RedisTransaction.word(words, 0));
+    }
+
+    private static ByteString firstArgument(List<ByteString> words) {
+        return words.size() > 1 ? words.get(1) : ByteString.EMPTY;
+    }
+
+    /** Stops the import at something that the tables cannot have, or reports it if failures are skipped. */
+    void fail(int database, ByteString key, String problem) {
+        if (!skipsFailures) {
+            throw new TransferFailure(describe(database, key, problem)
+                    + "; '--resume --on-error skip' leaves out what cannot be applied, so that the tables differ from"
+                    + " Redis");
+        }
+        // The tables may pass the failure before the next save, and a resumed import must not exit with 0.
+        if (failed++ == 0 && saved != null) {
+            save(false);
+        }
+        target.failed(database, key, problem);
+    }
+
+    private static String describe(int database, ByteString key, String problem) {
+        return "database " + database + (key.isEmpty() ? "" : ", key '" + TextFormat.escapeBytes(key) + "'") + ": "
+                + problem;
+    }
+
+    // ---- writes -------------------------------------------------------------------------------------------------
+
+    /** Reads the next transaction of a connected primary, and adds it to the next round. */
+    void readTransaction(FollowedPrimary primary) throws IOException {
+        var link = requireNonNull(primary.link());
+        var transaction = RedisTransaction.read(link, address, tables.keySet(), primary.read.database());
+        if (!transaction.unsupported().isEmpty()) {
+            drain();
+            transaction.unsupported().forEach(one -> fail(one.database(), one.key(), one.problem()));
+        }
+        if (!transaction.flushedSlots().isEmpty()) {
+            primary.coverage.remove(transaction.flushedSlots());
+        }
+        long changes = primary.read.changes() + transaction.unsupported().size();
+        for (var ofDatabase : transaction.commands().entrySet()) {
+            var commands = new ArrayList<Command>();
+            for (var words : ofDatabase.getValue()) {
+                if (!FLUSHES.contains(RedisTransaction.word(words, 0))) {
+                    commands.add(new Command(slotOf(words), words));
+                } else if (primary.coverage.hasAllSlots()) {
+                    commands.add(new Command(FollowedTable.ALL_SLOTS, words));
+                } else {
+                    // A table cannot delete the keys of only one shard.
+                    primary.coverage.remove(Coverage.allSlots());
+                }
+            }
+            table(ofDatabase.getKey()).add(primary.source, new Write(link.offset(), commands));
+            changes += ofDatabase.getValue().size();
+        }
+        primary.read = new Position(link.offset(), transaction.database(), changes);
+        primary.saw(transaction);
+    }
+
+    /** A command that Aitta does not know is sent to the first partition, which rejects it. */
+    private static int slotOf(List<ByteString> words) {
+        var keys = RedisTransaction.keysOf(words);
+        return keys.isEmpty() ? 0 : KeyHash.slotOf(keys.get(0).toByteArray());
+    }
+
+    /** Adds commands that are from no stream to the next round. They must be drained before the plan changes. */
+    void addOwn(int database, List<Command> commands) {
+        var table = table(database);
+        table.add(ownSource, new Write(nextOwnPosition(), commands));
+    }
+
+    /** Deletes all keys of the partitions within a range, including the expired keys, which no scan shows. */
+    void flush(FollowedTable table, SlotRange partitions) {
+        table.applyNow(ownSource, nextOwnPosition(), partitions, List.of(ByteString.copyFromUtf8("FLUSHDB")));
+    }
+
+    /**
+     * Waits for the round in flight, and sends the next one. The generation is checked in between. So a replaced process
+     * sends only changes that Redis had made before the replacement, which {@link #confirmAll} makes harmless.
+     */
+    void nextRound() {
+        window.settle();
+        primaries.forEach(primary -> primary.applied = primary.sent);
+        for (var table : tables.values()) {
+            if (table.hasWaitingWrites()) {
+                requireOwnGeneration(table);
+                table.send(window);
+            }
+        }
+        primaries.forEach(primary -> primary.sent = primary.read);
+    }
+
+    /** Applies all commands that have been read: one round sends them, and the next one waits for them. */
+    void drain() {
+        nextRound();
+        nextRound();
+    }
+
+    /**
+     * Applies all commands that have been read, and then advances the position of every partition, even an idle one.
+     * This verifies that all partitions still follow this import. They then skip a late copy of any of these commands,
+     * and all commands of primaries that are no longer followed.
+     */
+    void confirmAll() {
+        drain();
+        var positions = new TreeMap<Integer, Long>();
+        for (int source = 0; source < nextSource; source++) {
+            positions.put(source, Long.MAX_VALUE);
+        }
+        positions.remove(ownSource);
+        primaries.forEach(primary -> positions.put(primary.source, primary.read.offset()));
+        var nothing = List.of(new Command(FollowedTable.ALL_SLOTS, List.of()));
+        for (var table : tables.values()) {
+            positions.forEach((source, position) -> table.add(source, new Write(position, nothing)));
+        }
+        drain();
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (var links = Closer.create()) {
+            primaries.forEach(links::register);
+        }
+    }
+}

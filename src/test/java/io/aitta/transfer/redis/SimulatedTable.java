@@ -1,0 +1,116 @@
+package io.aitta.transfer.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Commands;
+import io.aitta.kv.MemoryRedis;
+import io.aitta.kv.rows.Expiry;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.transfer.redis.SimulatedSource.Value;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** A table whose partitions are in memory, and run the real commands. */
+final class SimulatedTable {
+    private static final long NOW_MILLIS = 1_000;
+
+    private final boolean isSharded;
+
+    /** By their first slot. */
+    private final TreeMap<Integer, MemoryRedis> partitions = new TreeMap<>(Map.of(0, new MemoryRedis()));
+
+    SimulatedTable(boolean isSharded) {
+        this.isSharded = isSharded;
+    }
+
+    /** Splits the partition of a slot in halves. */
+    void split(int slot) {
+        var parent = partitions.floorEntry(slot).getValue().state;
+        var slots = SlotRanges.of(parent.applied);
+        int middle = (slots.first() + slots.last() + 1) / 2;
+        if (isSharded && partitions.size() < 6) {
+            var child = new MemoryRedis();
+            var moving = parent.rows.tailMap(new byte[] {(byte) (middle / KeyHash.SLOTS_PER_BUCKET)});
+            child.state.rows.putAll(moving);
+            moving.clear();
+            child.state
+                    .applied
+                    .mergeFrom(parent.applied.build())
+                    .setSlots(SlotRanges.encode(new SlotRange(middle, slots.last())));
+            parent.applied.setSlots(SlotRanges.encode(new SlotRange(slots.first(), middle - 1)));
+            parent.reload();
+            partitions.put(middle, child);
+        }
+    }
+
+    /** Runs FOLLOW or REPLAY on the partition that the command's key selects. */
+    RedisReply execute(List<ByteString> words) {
+        String name = words.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
+        var key = words.get(name.equals("replay") ? 4 : words.size() - 1);
+        var arguments = new ArrayList<Object>(words);
+        arguments.set(0, name);
+        return run(partitionOf(key.toStringUtf8()), arguments.toArray());
+    }
+
+    private MemoryRedis partitionOf(String key) {
+        return partitions.floorEntry(SimulatedSource.slotOf(key)).getValue();
+    }
+
+    private RedisReply run(MemoryRedis partition, Object... arguments) {
+        var request = Commands.request(Commands.command(arguments)).toBuilder();
+        request.getTableBuilder().setSharded(isSharded);
+        var outcome = partition
+                .state
+                .apply(NOW_MILLIS, Commands.write(request.build()))
+                .get(0);
+        if (outcome.hasRejected()) {
+            throw new AssertionError("the table has diverged from Redis: " + outcome.getRejected());
+        }
+        return outcome.getRedis();
+    }
+
+    void flush() {
+        partitions.values().forEach(partition -> run(partition, "flushall"));
+    }
+
+    boolean isFollowing() {
+        return partitions.values().stream()
+                .anyMatch(partition -> !partition.state.applied.getFollowing().getRun().isEmpty());
+    }
+
+    /** The keys that have not expired. */
+    List<ByteString> visibleKeys() {
+        return partitions.values().stream()
+                .flatMap(partition -> partition.state.values().entrySet().stream())
+                .filter(entry -> !Expiry.isExpired(entry.getValue(), NOW_MILLIS))
+                .map(Map.Entry::getKey)
+                .sorted(ByteString.unsignedLexicographicalComparator())
+                .toList();
+    }
+
+    /** All keys, read at a time at which none has expired. */
+    Map<String, Value> content() {
+        var content = new TreeMap<String, Value>();
+        for (String tag : SimulatedSource.TAGS) {
+            var partition = partitionOf(tag);
+            for (String name : SimulatedSource.NAMES) {
+                String key = tag + name;
+                Object type = partition.call("type", key);
+                if (!type.equals("none")) {
+                    var items = type.equals("list")
+                            ? partition.list("lrange " + key + " 0 -1")
+                            : List.of(partition.call("get", key));
+                    boolean expires = (long) partition.call("pexpiretime", key) > 0;
+                    var texts = items.stream().map(String.class::cast).toList();
+                    content.put(key, new Value(type.equals("list"), texts, expires));
+                }
+            }
+        }
+        return content;
+    }
+}

@@ -66,7 +66,7 @@ public record BackupChain(List<Manifest> manifests) {
 
     /**
      * Returns the chain of files from which the state of a partition at a given time can be restored. The files may
-     * also contain later changes, which the caller must skip (see {@link #isWithin}).
+     * also contain later changes, which the caller must skip.
      *
      * @throws BackupException if the backups do not have this state
      */
@@ -95,8 +95,27 @@ public record BackupChain(List<Manifest> manifests) {
         return links;
     }
 
-    /** Returns the oldest backup that has all changes up to a given time. */
+    /**
+     * Returns the oldest backup that has all changes up to a given time.
+     *
+     * @throws BackupException if there is none, or if a wrong clock leaves open which backup it is
+     */
     public Manifest until(long untilMillis) {
+        for (int i = 1; i < manifests.size(); i++) {
+            Manifest earlier = manifests.get(i - 1);
+            Manifest later = manifests.get(i);
+            // Either time may be the wrong one.
+            long doubtfulFrom = Math.min(
+                    later.startedMillis(), manifests.get(Math.max(0, i - 2)).startedMillis());
+            if (later.startedMillis() < earlier.startedMillis() - ClockPeriod.TOLERANCE_MILLIS
+                    && doubtfulFrom < untilMillis
+                    && untilMillis <= earlier.startedMillis()) {
+                throw new BackupException("the cluster's clock was set back between backup " + earlier.number() + " (of "
+                        + Instant.ofEpochMilli(earlier.startedMillis()) + ") and backup " + later.number() + " (of "
+                        + Instant.ofEpochMilli(later.startedMillis()) + "), so " + Instant.ofEpochMilli(untilMillis)
+                        + " is ambiguous. Give --until " + earlier.number() + ", or --until " + later.number());
+            }
+        }
         Manifest newest = manifests.get(manifests.size() - 1);
         return manifests.stream()
                 .filter(manifest -> manifest.startedMillis() >= untilMillis)
@@ -130,11 +149,11 @@ public record BackupChain(List<Manifest> manifests) {
                 + link.table().name() + "'";
     }
 
-    /**
-     * Returns whether an event must be applied. A full backup is applied completely, later changes only up to the given
-     * time.
-     */
-    public static boolean isWithin(Link link, long eventMillis, long untilMillis) {
-        return link.file().holdsAllData() || eventMillis <= untilMillis;
+    /** The backup that a link belongs to. */
+    public Manifest backupOf(Link link) {
+        return manifests.stream()
+                .filter(manifest -> manifest.directory().equals(link.directory()))
+                .findFirst()
+                .orElseThrow();
     }
 }

@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.Manifest.LogSpan;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
@@ -127,7 +128,7 @@ public final class BackupCreator {
             var catalog = repository.catalog();
             catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
             var resumed = options.resume() ? repository.resumable(catalog) : Optional.<Begun>empty();
-            var begun = resumed.orElseGet(() -> plan(catalog));
+            var begun = resumed.isPresent() ? resumed.get() : plan(catalog);
             if (!begun.scope().equals(options.scope())) {
                 throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
                         + " or leave out --resume to start a new backup");
@@ -159,7 +160,8 @@ public final class BackupCreator {
         }
     }
 
-    private Begun plan(Catalog catalog) {
+    private Begun plan(Catalog catalog) throws IOException {
+        var logStart = endOfLog();
         // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
         long started = source.now().toEpochMilli();
         var topology = source.topology();
@@ -168,7 +170,26 @@ public final class BackupCreator {
         catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
         boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
         String directory = BackupRepository.newDirectory(catalog.newest() + 1);
-        return new Begun(directory, topology.getClusterId(), started, full, scope, tables, BackupFormat.WRITTEN);
+        return new Begun(
+                directory,
+                topology.getClusterId(),
+                started,
+                full,
+                scope,
+                tables,
+                BackupFormat.WRITTEN,
+                logStart,
+                topology.getEpoch());
+    }
+
+    private Optional<BackupLog.Mark> endOfLog() throws IOException {
+        var log = repository.log();
+        try {
+            return log.head(log.list()).map(BackupLog.Head::mark);
+        } catch (BackupException.Corrupt corrupt) {
+            progress.warn(corrupt.getMessage() + "; the log cannot continue this backup");
+            return Optional.empty();
+        }
     }
 
     /**
@@ -252,14 +273,22 @@ public final class BackupCreator {
             copies.stop();
             end(pool);
         }
+        long completed = source.now().toEpochMilli();
+        var logEnd = begun.logStart().isPresent() ? endOfLog() : begun.logStart();
         var manifest = new Manifest(
                 begun.number(),
                 begun.directory(),
                 begun.clusterId(),
                 begun.startedMillis(),
-                source.now().toEpochMilli(),
+                completed,
                 begun.scope(),
-                copied);
+                copied,
+                begun.logStart()
+                        .map(start -> new LogSpan(
+                                start,
+                                logEnd.filter(end -> end.batch() > start.batch())
+                                        .orElse(start),
+                                begun.topologyEpoch())));
         // Reading verifies the checksum.
         ClusterData.of(repository, manifest);
         return manifest;

@@ -21,6 +21,15 @@ public class BackupException extends RuntimeException {
         }
     }
 
+    /** A backup and the log are of different histories, so the log cannot continue that backup. */
+    public static final class Forked extends BackupException {
+        private static final long serialVersionUID = 1L;
+
+        public Forked(String sentence) {
+            super(sentence);
+        }
+    }
+
     /** A file is missing or corrupt. The message names it. */
     public static final class Corrupt extends BackupException {
         private static final long serialVersionUID = 1L;

@@ -3,12 +3,14 @@ package io.aitta.backup;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.backup.BackupException.Corrupt;
+import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.LogBatch.Header;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -16,7 +18,7 @@ import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -30,16 +32,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A batch every 2 s would be 16 million objects in a year, and a restore would need 43,200 requests for each day. So
  * consecutive batches form a <i>group</i>, which is concatenated into one merged file when the next group has begun.
- * Its batches are then deleted from the tail. The file for a given time can be found from the file names alone.
+ * Its batches are then deleted from the tail.
  *
  * <p>There is no manifest: a batch counts once its file exists. Only one writer can create the file with the next
- * number, so two writers cannot fork the log.
+ * number, unless the storage ignores conditional writes. So each batch also names the batch that it continues, and a
+ * {@link Reader} reports a batch that does not continue the {@link LogChain}.
  */
 public final class BackupLog {
     static final String DIRECTORY = "log";
 
-    /** The times in the log and in a manifest may come from different nodes. This much skew is tolerated. */
-    public static final long CLOCK_SKEW_MILLIS = 60_000;
+    /** A search by time begins this much earlier, because times may come from different nodes. */
+    static final long CLOCK_SKEW_MILLIS = 60_000;
 
     private static final String TAIL = DIRECTORY + "/tail";
     private static final String MERGED = DIRECTORY + "/merged";
@@ -63,7 +66,7 @@ public final class BackupLog {
      */
     public record Listing(NavigableSet<Long> tail, NavigableMap<Long, Merged> merged) {
         /** The number of the oldest batch; {@link Long#MAX_VALUE} if there is none. */
-        long first() {
+        public long first() {
             return firstAfter(0);
         }
 
@@ -120,7 +123,17 @@ public final class BackupLog {
             }
             return newest.groupMillis() <= latest ? newest.group() : start;
         }
+
+        /** The first batch of the group in which a backup began. For a backup of release 0.2.0, its time must do. */
+        long startOf(Manifest backup, Header newest) {
+            return backup.log()
+                    .map(span -> span.start().group())
+                    .orElseGet(() -> startOf(backup.startedMillis(), newest));
+        }
     }
+
+    /** The newest batch of the log at some moment, with the fields of its {@link Header} that a manifest needs. */
+    public record Mark(long batch, long group, long bytesBefore, long readMillis, long steadyMillis) {}
 
     /**
      * The end of the log.
@@ -141,8 +154,18 @@ public final class BackupLog {
                     : listing.mergedWith(first).map(Merged::fromMillis).orElse(0L);
         }
 
-        public long startOf(long millis) {
+        long startOf(long millis) {
             return listing.startOf(millis, newest);
+        }
+
+        /** The batch at which to start reading, to see all changes that a backup lacks. */
+        public long startOf(Manifest backup) {
+            return listing.startOf(backup, newest);
+        }
+
+        Mark mark() {
+            return new Mark(
+                    listing.last(), newest.group(), newest.bytesBefore(), newest.readMillis(), newest.steadyMillis());
         }
     }
 
@@ -184,7 +207,11 @@ public final class BackupLog {
         while (sequence > 0) {
             try {
                 Header newest = header(listing, sequence);
-                return Optional.of(new Head(listing, header(listing, newest.group()), newest));
+                Header ofGroup = header(listing, newest.group());
+                if (ofGroup.checkpoint().isEmpty()) {
+                    throw new Corrupt("'" + storage.locate(listing.fileWith(newest.group())) + "' was replaced");
+                }
+                return Optional.of(new Head(listing, ofGroup, newest));
             } catch (Corrupt corrupt) {
                 sequence = listing.lastBefore(sequence);
                 if (sequence == 0) {
@@ -196,23 +223,26 @@ public final class BackupLog {
     }
 
     /** @throws Corrupt if the batch is missing or corrupt */
-    Header header(Listing listing, long sequence) throws IOException {
-        try (var reader = new Reader(listing, sequence, sequence)) {
+    public Header header(Listing listing, long sequence) throws IOException {
+        try (var reader = new Reader(listing, sequence, sequence, new LogChain())) {
             return requireNonNull(reader.next()).header();
         }
     }
 
     /** Returns a reader for the batches from number {@code from} to the last one in the listing. */
     public Reader read(Listing listing, long from) {
-        return new Reader(listing, from, listing.last());
+        return new Reader(listing, from, listing.last(), new LogChain());
     }
 
-    /** Returns false, and changes nothing, if the log has a batch with this number already. */
+    /** Returns false, and changes nothing, unless the log ends with the batch that this batch continues. */
     boolean append(LogBatch batch) throws IOException {
         long sequence = batch.header().sequence();
         // A free file name is no proof: another writer may have written this batch, merged it, and deleted it from the
-        // tail. That writer has then deleted the previous batch too, so check the listing in that case.
-        if (!storage.exists(tailName(sequence - 1)) && list().last() >= sequence) {
+        // tail. That writer has then deleted the previous batch too.
+        boolean isNext = batch.header().previous() == LogBatch.NO_BATCH
+                ? list().last() < sequence
+                : idInTail(sequence - 1) == batch.header().previous() && !storage.exists(tailName(sequence));
+        if (!isNext) {
             return false;
         }
         try (var upload = storage.create(tailName(sequence))) {
@@ -221,33 +251,49 @@ public final class BackupLog {
         }
     }
 
+    private long idInTail(long sequence) throws IOException {
+        try {
+            return LogBatch.idIn(storage.readStart(tailName(sequence), LogBatch.PREFIX_BYTES));
+        } catch (NoSuchFileException missing) {
+            return LogBatch.NO_BATCH;
+        }
+    }
+
     /**
-     * Merges each group that precedes the group of {@code newest} into one file, which also verifies its batches. A
-     * corrupt group stays in the tail. If this is interrupted, the next call completes the work.
+     * Merges each group that precedes the group of {@code newest} into one file, which also verifies its batches, and
+     * that the next group continues them. A corrupt group stays in the tail. If this is interrupted, the next call
+     * completes the work.
      *
-     * @return the time, in Unix milliseconds, at which the group after the newest corrupt group began; 0 if no corrupt
-     *     group was found
+     * @param onCorrupt receives each error with the gap that it leaves, which lasts until the next intact group
      */
-    long merge(Header newest, Consumer<Corrupt> onCorrupt) throws IOException {
+    void merge(Header newest, BiConsumer<Corrupt, Gap> onCorrupt) throws IOException {
         var listing = list();
-        long intactSince = 0;
         Long last = listing.tail().lower(newest.group());
         while (last != null) {
             long first = last;
+            var chain = new LogChain();
             try {
                 if (listing.mergedWith(last).isEmpty()) {
                     Header header = header(listing, last);
                     first = header.group();
                     var file = new Merged(first, last, header.groupMillis());
-                    concatenate(listing, file);
+                    concatenate(new Reader(listing, first, last + 1, chain), file);
                     listing.merged().put(first, file);
                 }
             } catch (Corrupt corrupt) {
-                onCorrupt.accept(corrupt);
+                var intact = chain.newest().isPresent() ? chain.newest() : headerBefore(listing, first);
                 var next = listing.merged().higherEntry(last);
-                intactSince = Math.max(
-                        intactSince,
-                        next == null ? newest.groupMillis() : next.getValue().fromMillis());
+                onCorrupt.accept(
+                        corrupt,
+                        new Gap(
+                                intact.map(Header::sequence).orElse(0L),
+                                intact.map(header -> header.completeUntil(Manifest.Scope.CLUSTER))
+                                        .orElse(0L),
+                                next == null ? newest.group() : next.getKey(),
+                                next == null
+                                        ? newest.groupMillis()
+                                        : next.getValue().fromMillis(),
+                                List.of()));
             }
             last = listing.tail().lower(first);
         }
@@ -257,14 +303,28 @@ public final class BackupLog {
                 storage.delete(tailName(sequence));
             }
         }
-        return intactSince;
     }
 
-    private void concatenate(Listing listing, Merged file) throws IOException {
-        try (var reader = new Reader(listing, file.first(), file.last());
+    /** The header of the newest readable batch in the files before the one with batch {@code sequence}. */
+    private Optional<Header> headerBefore(Listing listing, long sequence) throws IOException {
+        long before = listing.lastBefore(sequence);
+        while (before > 0) {
+            try {
+                return Optional.of(header(listing, before));
+            } catch (Corrupt corrupt) {
+                before = listing.lastBefore(before);
+            }
+        }
+        return Optional.empty();
+    }
+
+    private void concatenate(Reader reader, Merged file) throws IOException {
+        try (reader;
                 var upload = storage.create(file.name())) {
             for (var batch = reader.next(); batch != null; batch = reader.next()) {
-                batch.writeTo(upload);
+                if (batch.header().sequence() <= file.last()) {
+                    batch.writeTo(upload);
+                }
             }
             // If the name is taken, another writer has merged the same batches.
             upload.commit();
@@ -290,23 +350,55 @@ public final class BackupLog {
         /** The file that has the next batch; null if it is not open. */
         private @Nullable InputStream in;
 
-        private Reader(Listing listing, long first, long last) {
+        private LogChain chain;
+
+        /** A batch that did not continue the chain, and begins a new one in the next call; otherwise null. */
+        private @Nullable LogBatch afterBreak;
+
+        private Reader(Listing listing, long first, long last, LogChain chain) {
             this.listing = listing;
             this.next = first;
             this.last = last;
+            this.chain = chain;
+        }
+
+        /** The state after the batches that were returned. An error leaves it as it is, and begins another chain. */
+        public LogChain chain() {
+            return chain;
         }
 
         /**
          * Returns null after the last batch.
          *
-         * @throws Corrupt if the batch is missing or corrupt. The next call continues with the next file
+         * @throws Corrupt if the batch is missing or corrupt, in which case the next call continues with the next file.
+         *     Or if the batch does not continue the one before, in which case the next call returns it
          */
         public @Nullable LogBatch next() throws IOException {
+            LogBatch batch = afterBreak != null ? afterBreak : nextInFiles();
+            afterBreak = null;
+            if (batch == null) {
+                return null;
+            }
+            var why = chain.breakBefore(batch);
+            if (why.isPresent()) {
+                chain = new LogChain();
+                afterBreak = batch;
+                long sequence = batch.header().sequence();
+                throw new Corrupt("batch " + sequence + " in '" + storage.locate(listing.fileWith(sequence))
+                        + "' follows " + why.get() + ". Two backups may have written to a server that ignores"
+                        + " If-None-Match");
+            }
+            chain.add(batch);
+            return batch;
+        }
+
+        private @Nullable LogBatch nextInFiles() throws IOException {
             try {
                 return next > last ? null : readWhereverItIs();
             } catch (Corrupt corrupt) {
                 close();
                 next = listing.firstAfter(next);
+                chain = new LogChain();
                 throw corrupt;
             }
         }

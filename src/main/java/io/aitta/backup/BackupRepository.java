@@ -45,6 +45,8 @@ public final class BackupRepository implements Closeable {
      * @param tables the definitions of the tables to back up, without files
      * @param format the format of the files. Release 0.1.0 does not store it, so null is read as that release's
      *     format
+     * @param logStart the newest batch of the log before the run began; empty if there was no log
+     * @param topologyEpoch the epoch of the topology that the tables come from
      */
     record Begun(
             String directory,
@@ -53,7 +55,9 @@ public final class BackupRepository implements Closeable {
             boolean full,
             Manifest.Scope scope,
             List<TableBackup> tables,
-            BackupFormat format) {
+            BackupFormat format,
+            Optional<BackupLog.Mark> logStart,
+            long topologyEpoch) {
         Begun {
             format = format == null ? BackupFormat.SINGLE_FILE : format;
         }

@@ -28,6 +28,11 @@ public interface BackupSource {
     /** The cluster time, which change timestamps are based on. The local clock may differ. */
     Instant now();
 
+    /** The local monotonic clock, by which a step of the cluster's clock is told from the passing of time. */
+    default long nanoTime() {
+        return System.nanoTime();
+    }
+
     /** Reads users and scripts, which needs an administrator's token. */
     ClusterData clusterData();
 

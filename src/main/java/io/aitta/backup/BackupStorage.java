@@ -35,6 +35,17 @@ public interface BackupStorage extends Closeable {
     /** @throws NoSuchFileException if there is no such file */
     InputStream read(String name) throws IOException;
 
+    /**
+     * Reads the first {@code length} bytes of a file, or all of a shorter file.
+     *
+     * @throws NoSuchFileException if there is no such file
+     */
+    default byte[] readStart(String name, int length) throws IOException {
+        try (var in = read(name)) {
+            return in.readNBytes(length);
+        }
+    }
+
     Upload create(String name) throws IOException;
 
     /** Deletes a file, if it exists. */

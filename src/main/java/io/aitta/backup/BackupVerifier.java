@@ -1,6 +1,7 @@
 package io.aitta.backup;
 
 import io.aitta.backup.BackupChain.Link;
+import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.TableBackup;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -9,7 +10,7 @@ import java.util.function.Consumer;
 
 /**
  * Verifies the checksums of all backups, that their base backups exist, and that the log of a continuous backup is
- * intact. Not thread-safe.
+ * one {@link LogChain} that continues the newest backup. Not thread-safe.
  */
 public final class BackupVerifier {
     /**
@@ -59,6 +60,7 @@ public final class BackupVerifier {
             }
         }
         verifyLog();
+        verifyEndOfLog(catalog);
         return new Report(
                 manifests.size(),
                 files,
@@ -90,6 +92,26 @@ public final class BackupVerifier {
                     problems.add(corrupt.getMessage());
                 }
             }
+        }
+    }
+
+    /** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
+    private void verifyEndOfLog(Catalog catalog) throws IOException {
+        var log = repository.log();
+        var listing = log.list();
+        var newest = catalog.manifests().stream().reduce((older, newer) -> newer);
+        var span = newest.flatMap(Manifest::log);
+        if (span.isPresent()
+                && (span.get().end().batch() > listing.last()
+                        || span.get().start().group() < listing.first())) {
+            problems.add("the log has lost batches from " + span.get().start().group() + " on, which backup "
+                    + newest.get().number() + " has seen");
+        } else if (problems.isEmpty() && newest.isPresent()) {
+            log.head(listing)
+                    .filter(head -> RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)
+                            .awaitsFullBackup())
+                    .ifPresent(head -> problems.add("the log has a gap after the newest backup, so its newest changes"
+                            + " cannot be restored. 'aitta backup create' with --follow or --full closes the gap"));
         }
     }
 

@@ -12,12 +12,15 @@ import io.aitta.common.Backoff;
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
+import io.aitta.proto.v1.Table;
+import io.aitta.transfer.BinlogCursor;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -31,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * continues during the hours that one of them may take.
  *
  * <p>Four tasks run in threads of their own, and each is retried for as long as it fails: {@link #ship},
- * {@link #merge}, {@link #backUpIfDue} and {@link #report}. All state is in the repository. Only {@link #stop} may be
- * called from other threads.
+ * {@link #merge}, {@link #backUpIfDue} and {@link #report}. All state is in the repository. While another process
+ * writes the log, this one runs none of the last three. Only {@link #stop} may be called from other threads.
  */
 public final class ContinuousBackup implements AutoCloseable {
     /** The shortest time between two full backups, unless the log has a gap. It limits their number to 8,760 a year. */
@@ -48,6 +51,11 @@ public final class ContinuousBackup implements AutoCloseable {
     private static final long SMALL_LOG_BYTES = 64 << 20;
 
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(30);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
+
+    /** A backup's age counts from the last batch before its end, so it may be this much younger. */
+    private static final Duration AGE_MARGIN = Duration.ofMinutes(1);
+
     private static final Duration MAX_RETRY_PAUSE = Duration.ofMinutes(1);
 
     /**
@@ -90,8 +98,15 @@ public final class ContinuousBackup implements AutoCloseable {
         boolean run() throws IOException;
     }
 
-    /** The newest full backup, and the size in bytes that the log had when that backup began. */
-    private record Base(Manifest manifest, long logBytesBefore) {}
+    /** Whether a full backup is of the same history as the log. */
+    private enum History {
+        UNCHECKED,
+        SAME,
+        FORKED
+    }
+
+    /** The newest full backup. */
+    private record Base(Manifest manifest, History history) {}
 
     private final BackupRepository repository;
     private final BackupLog log;
@@ -108,9 +123,6 @@ public final class ContinuousBackup implements AutoCloseable {
     /** The full backup in progress, or the last one; null before the first. */
     private volatile @Nullable BackupCreator creator;
 
-    /** The time after which the log has no corrupt group, in Unix milliseconds; 0 if no corrupt group was found. */
-    private volatile long intactSinceMillis;
-
     /**
      * The users and scripts that were last offered to the shipper; null if they must be offered again even if they are
      * unchanged.
@@ -118,7 +130,10 @@ public final class ContinuousBackup implements AutoCloseable {
     private volatile @Nullable ClusterData offered;
 
     private long mergedBefore;
-    private long catalogMillis;
+
+    /** When the catalog was last read, by the log's steady clock; empty if it must be read again. */
+    private OptionalLong catalogMillis = OptionalLong.empty();
+
     private boolean mayResume = true;
 
     public ContinuousBackup(BackupRepository repository, BackupSource source, Options options, Listener listener) {
@@ -271,12 +286,20 @@ public final class ContinuousBackup implements AutoCloseable {
         return hasMore;
     }
 
+    /** Whether this process writes the log, rather than standing by for another one. */
+    boolean isWriting() {
+        return shipper.isWriting();
+    }
+
     /** Merges the groups of the log that are complete. */
     boolean merge() throws IOException {
         Header newest = shipper.progress().newest();
-        if (mergedBefore != newest.group()) {
-            intactSinceMillis = log.merge(
-                    newest, corrupt -> listener.note(corrupt.getMessage() + "; later times need a later full backup"));
+        if (isWriting() && mergedBefore != newest.group()) {
+            log.merge(newest, (corrupt, gap) -> {
+                if (shipper.offer(gap)) {
+                    listener.note(corrupt.getMessage() + "; later times need a later full backup");
+                }
+            });
             mergedBefore = newest.group();
         }
         return false;
@@ -284,46 +307,80 @@ public final class ContinuousBackup implements AutoCloseable {
 
     /** Makes a full backup if one is due. After that, and once an hour, it deletes what the retention allows. */
     boolean backUpIfDue() throws IOException {
+        if (!isWriting()) {
+            catalogMillis = OptionalLong.empty();
+            return false;
+        }
         Header newest = shipper.progress().newest();
-        if (Math.abs(newest.readMillis() - catalogMillis) >= MIN_FULL_INTERVAL.toMillis()) {
+        if (catalogMillis.isEmpty()
+                || newest.steadyMillis() - catalogMillis.getAsLong() >= MIN_FULL_INTERVAL.toMillis()) {
             var catalog = repository.catalog();
-            findBase(catalog, newest);
+            findBase(catalog);
             // Set this first, so that a deletion that keeps failing does not keep the full backup from being made.
-            catalogMillis = newest.readMillis();
+            catalogMillis = OptionalLong.of(newest.steadyMillis());
             applyRetention(catalog, newest);
         }
         var reason = reasonForFullBackup(newest);
         if (reason.isEmpty()) {
-            return false;
+            return checkHistoryOfBase(newest);
         }
         listener.note("making a full backup, because " + reason.get());
         Manifest made = backUp();
-        base = new Base(made, newest.bytesBefore());
+        base = new Base(made, History.UNCHECKED);
         // Ship the users and scripts again: a restore takes them from the new backup, unless the log has later ones.
         offered = null;
-        catalogMillis = 0;
+        catalogMillis = OptionalLong.empty();
         listener.backedUp(made);
         record();
         return true;
     }
 
-    private void findBase(Catalog catalog, Header newest) throws IOException {
+    private void findBase(Catalog catalog) {
         var full = backupsOf(catalog).stream().filter(Manifest::holdsAllData).reduce((older, newer) -> newer);
         if (full.isEmpty()) {
             base = null;
         } else if (base == null
                 || !base.manifest().directory().equals(full.get().directory())) {
-            base = new Base(full.get(), logBytesAt(full.get().startedMillis(), newest));
+            base = new Base(full.get(), History.UNCHECKED);
         }
     }
 
-    private long logBytesAt(long millis, Header newest) throws IOException {
-        var listing = log.list();
-        try {
-            return log.header(listing, listing.startOf(millis, newest)).bytesBefore();
-        } catch (BackupException.Corrupt corrupt) {
-            listener.note(corrupt.getMessage() + "; the whole log counts as newer than the last full backup");
-            return 0;
+    /**
+     * A full backup is ahead of the log at first. If a disk is put back meanwhile, the log may continue without a gap,
+     * but in another history than the backup. So once the log has caught up, the cluster is asked whether it still has
+     * the backup's history.
+     *
+     * @return whether a fork was found
+     */
+    private boolean checkHistoryOfBase(Header newest) throws IOException {
+        Base last = base;
+        // The batch that follows the backup's end may have been read before that end.
+        if (last == null
+                || last.history() != History.UNCHECKED
+                || !newest.behind().isEmpty()
+                || newest.sequence() <= last.manifest().log().orElseThrow().end().batch() + 1) {
+            return false;
+        }
+        boolean hasForked = false;
+        for (Table table : source.topology().getTablesList()) {
+            var files = last.manifest()
+                    .table(table.getName(), table.getCreatedEpoch())
+                    .map(Manifest.TableBackup::files)
+                    .orElse(List.of());
+            for (var file : files) {
+                hasForked = hasForked || file.partition() >= table.getPartitions() || hasForked(table, file);
+            }
+        }
+        base = new Base(last.manifest(), hasForked ? History.FORKED : History.SAME);
+        return hasForked;
+    }
+
+    private boolean hasForked(Table table, Manifest.PartitionFile file) throws IOException {
+        var cursor = new BinlogCursor(table.getName(), table.getCreatedEpoch(), file.partition(), file.end());
+        var request = cursor.request(1).setUntilIndex(file.index()).build();
+        try (var reading = source.read(table, request)) {
+            return cursor.read(() -> reading.next(PROBE_TIMEOUT), changes -> {}) instanceof BinlogCursor.Lost lost
+                    && lost.isFork();
         }
     }
 
@@ -333,14 +390,13 @@ public final class ContinuousBackup implements AutoCloseable {
                 .toList();
     }
 
-    /**
-     * The time since which the log has neither gaps nor corrupt groups, in Unix milliseconds. A backup that started
-     * earlier cannot be rolled forward to the end of the log.
-     */
-    private long completeSinceMillis() {
-        return shipper.progress().checkpoint().gaps().stream()
-                .mapToLong(Gap::toMillis)
-                .reduce(intactSinceMillis, Math::max);
+    private List<Gap> gaps() {
+        return shipper.progress().checkpoint().gaps();
+    }
+
+    /** Whether a backup can be rolled forward to the end of the log. */
+    private boolean reachesEndOfLog(Base backup) {
+        return backup.history() != History.FORKED && gaps().stream().allMatch(gap -> gap.precedes(backup.manifest()));
     }
 
     /** The reason why a full backup is due, for a message; empty if none is due. */
@@ -349,15 +405,24 @@ public final class ContinuousBackup implements AutoCloseable {
         if (last == null) {
             return Optional.of("there is none yet");
         }
-        if (last.manifest().startedMillis() < completeSinceMillis()) {
-            return Optional.of(
-                    "the log lacks changes since backup " + last.manifest().number());
+        Manifest backup = last.manifest();
+        if (!reachesEndOfLog(last)) {
+            return Optional.of("the log lacks changes since backup " + backup.number());
+        }
+        if (backup.log().isEmpty()) {
+            return Optional.of("backup " + backup.number() + " does not say where in the log it began");
         }
         return reasonToReplace(
-                Duration.ofMillis(newest.readMillis() - last.manifest().completedMillis()),
-                last.manifest().bytes(),
-                newest.bytesBefore() - last.logBytesBefore(),
+                ageOf(backup, newest),
+                backup.bytes(),
+                newest.bytesBefore() - backup.log().get().start().bytesBefore(),
                 options.retention());
+    }
+
+    /** The age by the log's steady clock, so that a wrong clock neither causes full backups nor deletes any. */
+    private static Duration ageOf(Manifest backup, Header newest) {
+        long end = backup.log().map(span -> span.end().steadyMillis()).orElseGet(backup::restorableFromMillis);
+        return Duration.ofMillis(newest.steadyMillis() - end);
     }
 
     /**
@@ -417,7 +482,8 @@ public final class ContinuousBackup implements AutoCloseable {
         return begun.full()
                 && begun.scope().equals(options.scope())
                 && begun.clusterId().equals(topology.getClusterId())
-                && begun.startedMillis() >= completeSinceMillis()
+                && begun.logStart().isPresent()
+                && gaps().stream().allMatch(gap -> gap.precedes(begun.logStart(), begun.startedMillis()))
                 && begun.tables().stream().allMatch(wanted -> topology.getTablesList().stream()
                         .anyMatch(table ->
                                 table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch()));
@@ -430,12 +496,12 @@ public final class ContinuousBackup implements AutoCloseable {
             return;
         }
         var oldest = options.retention().flatMap(retention -> backups.stream()
-                .filter(backup -> newest.readMillis() - backup.restorableFromMillis() >= retention.toMillis())
+                .filter(backup -> ageOf(backup, newest).compareTo(retention.plus(AGE_MARGIN)) >= 0)
                 .reduce((older, newer) -> newer));
         Retention.deleteBefore(repository, catalog, backups.get(backups.size() - 1), oldest.map(Manifest::number));
         if (oldest.isPresent()) {
             var listing = log.list();
-            log.deleteBefore(listing, listing.startOf(oldest.get().startedMillis(), newest));
+            log.deleteBefore(listing, listing.startOf(oldest.get(), newest));
         }
     }
 
@@ -444,6 +510,10 @@ public final class ContinuousBackup implements AutoCloseable {
      * changed.
      */
     boolean report() {
+        if (!isWriting()) {
+            offered = null;
+            return false;
+        }
         record();
         if (!options.scope().tablesOnly()) {
             ClusterData data = source.clusterData();
@@ -461,12 +531,13 @@ public final class ContinuousBackup implements AutoCloseable {
      */
     private void record() {
         Base last = base;
-        long until = shipper.progress().newest().completeUntil(options.scope());
-        if (!options.scope().tablesOnly() && last != null && last.manifest().startedMillis() >= completeSinceMillis()) {
+        Header newest = shipper.progress().newest();
+        long until = newest.completeUntil(options.scope());
+        if (!options.scope().tablesOnly() && last != null && reachesEndOfLog(last) && until > 0) {
             listener.record(RecordBackupRequest.newBuilder()
                     .setLocation(repository.location())
                     .setNumber(last.manifest().number())
-                    .setStartedMillis(Math.max(until, last.manifest().startedMillis()))
+                    .setStartedMillis(until)
                     .setContinuous(true)
                     .build());
         }

@@ -7,11 +7,13 @@ import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Segment;
+import io.aitta.common.Fingerprint;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.BackupEnd;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
+import io.aitta.transfer.BinlogCursor;
+import io.aitta.transfer.BinlogCursor.Position;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +43,7 @@ final class CopyState {
     private Optional<Link> base;
 
     /** The position up to which the segments have all changes. Null before the first segment of a full backup. */
-    private @Nullable BackupPosition reached;
+    private @Nullable Position reached;
 
     /**
      * The end record that gives the log position which the changes must reach: that of the latest snapshot or, in an
@@ -57,8 +59,7 @@ final class CopyState {
         this.table = table;
         this.partition = partition;
         this.base = base;
-        this.reached = base.map(link -> link.file().position(table.getCreatedEpoch(), partition))
-                .orElse(null);
+        this.reached = base.map(link -> link.file().position(partition)).orElse(null);
     }
 
     boolean isComplete() {
@@ -66,7 +67,19 @@ final class CopyState {
     }
 
     private boolean lacksChanges() {
-        return target == null ? base.isPresent() : !target.getPosition().equals(reached);
+        if (target == null || reached == null) {
+            return base.isPresent();
+        }
+        var wanted = target.getPosition();
+        return wanted.getIndex() != reached.index() || wanted.getTerm() != reached.term() || hasForked();
+    }
+
+    /** Whether the changes have led to the index of the newest rows, but in another history than that of those rows. */
+    private boolean hasForked() {
+        return target != null
+                && reached != null
+                && target.getPosition().getIndex() == reached.index()
+                && Fingerprint.conflict(target.getPosition().getFingerprint(), reached.fingerprint());
     }
 
     /**
@@ -90,11 +103,14 @@ final class CopyState {
      * @param maxBytes the size limit of the segment
      */
     ReadPartitionRequest nextRequest(long maxBytes) {
-        var request = wholePartition().toBuilder().setMaxBytes(maxBytes);
         if (!lacksChanges()) {
-            return request.setCursor(cursor).build();
+            return wholePartition().toBuilder()
+                    .setMaxBytes(maxBytes)
+                    .setCursor(cursor)
+                    .build();
         }
-        return request.setAfter(reached)
+        return new BinlogCursor(table.getName(), table.getCreatedEpoch(), partition, requireNonNull(reached))
+                .request(maxBytes)
                 .setUntilIndex(target == null ? 0 : target.getPosition().getIndex())
                 .build();
     }
@@ -102,37 +118,48 @@ final class CopyState {
     /**
      * Adds the next segment.
      *
-     * @return the earlier segments that are now useless, because the node has started again with the first row
+     * @return the segments that are now useless, because the node has started again with the first row, or has
+     *     another history than before
      * @throws BackupException if the segment has changes that do not follow the earlier ones
      */
     List<Segment> add(Summary next) {
-        List<Segment> discarded = List.of();
         if (!next.begin().getWhole()) {
             addChanges(next);
-        } else {
-            if (!next.begin().getContinued()) {
-                discarded = List.copyOf(segments);
-                segments.clear();
-                splits.clear();
-                base = Optional.empty();
-                reached = next.end().getPosition();
-            }
-            target = next.end();
-            cursor = next.end().getCursor();
+            segments.add(next.segment());
+            return hasForked() ? startAgain() : List.of();
         }
+        List<Segment> discarded = List.of();
+        if (!next.begin().getContinued()) {
+            discarded = startAgain();
+            reached = Position.of(next.end());
+        }
+        target = next.end();
+        cursor = next.end().getCursor();
         segments.add(next.segment());
         return discarded;
     }
 
+    /** Forgets all segments, and returns them. */
+    private List<Segment> startAgain() {
+        var discarded = List.copyOf(segments);
+        segments.clear();
+        splits.clear();
+        base = Optional.empty();
+        reached = null;
+        target = null;
+        cursor = ByteString.EMPTY;
+        return discarded;
+    }
+
     private void addChanges(Summary next) {
-        if (reached == null || reached.getIndex() != next.begin().getAfterIndex()) {
+        if (reached == null || reached.index() != next.begin().getAfterIndex()) {
             throw new BackupException("the earlier backup that this one needs is missing or corrupt;"
                     + " leave out --resume to start a new backup");
         }
         var end = next.end();
         target = target == null ? end : target;
-        long index = end.hasLastIndex() ? end.getLastIndex() : end.getPosition().getIndex();
-        reached = target.getPosition().toBuilder().setIndex(index).build();
+        var sent = Position.of(end);
+        reached = new Position(sent.index(), target.getPosition().getTerm(), sent.fingerprint());
         // Record splits only in an incremental backup. A full backup cannot be the base of a child, because it lacks
         // the rows that had gone to the child before they were read.
         if (base.isPresent()) {
@@ -150,8 +177,9 @@ final class CopyState {
                 splits,
                 base.map(Link::number).orElse(0),
                 base.map(link -> link.file().indexOf(partition).orElseThrow()).orElse(0L),
-                reached.getIndex(),
-                reached.getTerm(),
+                reached.index(),
+                reached.term(),
+                reached.fingerprint(),
                 target.getTimestampMillis(),
                 segments.stream()
                         .filter(segment -> segment.changes() == base.isPresent())

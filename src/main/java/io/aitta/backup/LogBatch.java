@@ -29,7 +29,13 @@ import java.util.zip.CRC32C;
  */
 public final class LogBatch {
     private static final byte[] MAGIC = "AITTALG1".getBytes(StandardCharsets.US_ASCII);
-    private static final int PREFIX_BYTES = MAGIC.length + 4 * Integer.BYTES;
+    static final int PREFIX_BYTES = MAGIC.length + 4 * Integer.BYTES;
+
+    /** The {@link Header#previous} of a batch that continues no other batch, or is of release 0.2.0. */
+    static final long NO_BATCH = 0;
+
+    /** How long the reading of a batch of release 0.2.0 is assumed to have taken. */
+    private static final long LONGEST_READ_MILLIS = 60_000;
 
     /**
      * A table that the log follows.
@@ -46,38 +52,81 @@ public final class LogBatch {
     }
 
     /**
-     * A period of which the log lacks changes.
+     * A part of the log that lacks changes. Release 0.2.0 has stored only the times, so its batch numbers are 0.
      *
+     * @param lastBatch the last batch before the gap, by whose clock {@code fromMillis} is
+     * @param nextBatch the batch from which the log is complete again
      * @param tables the affected tables; empty for all
      */
-    record Gap(long fromMillis, long toMillis, List<String> tables) {}
+    public record Gap(long lastBatch, long fromMillis, long nextBatch, long toMillis, List<String> tables) {
+        /** Whether the gap had ended when a backup began, so that the gap does not separate it from later batches. */
+        boolean precedes(Optional<BackupLog.Mark> backupStart, long startedMillis) {
+            if (nextBatch == 0) {
+                return backupStart.isPresent() || toMillis <= startedMillis;
+            }
+            return backupStart.isPresent() && nextBatch <= backupStart.get().batch();
+        }
+
+        boolean precedes(Manifest backup) {
+            return precedes(backup.log().map(Manifest.LogSpan::start), backup.startedMillis());
+        }
+
+        boolean affects(Scope scope) {
+            return tables.isEmpty() || tables.stream().anyMatch(scope::includes);
+        }
+    }
+
+    /**
+     * A jump of the cluster's clock, forward or backward, which begins a new {@link ClockPeriod}.
+     *
+     * @param batch the first batch after the jump, whose {@code readMillis} is {@code toMillis}
+     * @param fromMillis the {@code readMillis} of the batch before
+     * @param behind the {@code behind} of the batch before
+     */
+    record ClockStep(long batch, long fromMillis, Map<String, Long> behind, long toMillis) {}
 
     /**
      * The state that the first batch of each group repeats, so that a reader need not read earlier groups.
      *
      * @param gaps the gaps of the log, in the order in which they were found. The first one is the time before the log
      *     began
+     * @param steps the jumps of the clock, the oldest first. Release 0.2.0 has stored none
      */
-    public record Checkpoint(String clusterId, Scope scope, List<Gap> gaps) {}
+    public record Checkpoint(String clusterId, Scope scope, List<Gap> gaps, List<ClockStep> steps) {
+        public Checkpoint {
+            steps = steps == null ? List.of() : steps;
+        }
+    }
 
     /**
      * The changes of one partition in a batch.
      *
+     * @param begin the position after which the changes begin; empty in a batch of release 0.2.0
      * @param splits by the number of each child that was split off, the log index after which the child's own binlog
      *     continues
      * @param bytes the size of the changes in the body
      */
-    public record Stream(String table, int partition, Position end, Map<Integer, Long> splits, int bytes) {}
+    public record Stream(
+            String table,
+            int partition,
+            Optional<Position> begin,
+            Position end,
+            Map<Integer, Long> splits,
+            int bytes) {}
 
     /**
      * Describes a batch. To keep it small, it only has what has changed since the previous batch. The first batch of a
      * group has a checkpoint and the tables, so a reader can start there.
      *
      * @param sequence the number of the batch, from 1
+     * @param previous the {@link LogBatch#id} of the batch that this batch continues, or {@link LogBatch#NO_BATCH}
      * @param group the number of the first batch of this batch's group
      * @param groupMillis the {@code readMillis} of the group's first batch
      * @param readMillis a time just before the batch was read. With this batch, the log has every write that was
      *     acknowledged before that time, except in the tables that are behind
+     * @param doneMillis a time just after the batch was read, by the same clock. It has no later write
+     * @param steadyMillis a clock that never jumps, and stands still while no backup runs. It began as the cluster's
+     *     time, and measures the age of backups
      * @param behind for each table whose binlogs could not be read to their end, the earlier time before which the log
      *     has all its writes
      * @param topologyEpoch the epoch of the topology that the tables come from
@@ -87,9 +136,12 @@ public final class LogBatch {
      */
     public record Header(
             long sequence,
+            long previous,
             long group,
             long groupMillis,
             long readMillis,
+            long doneMillis,
+            long steadyMillis,
             Map<String, Long> behind,
             long topologyEpoch,
             long bytesBefore,
@@ -97,6 +149,26 @@ public final class LogBatch {
             Optional<List<LoggedTable>> tables,
             Optional<ClusterData> clusterData,
             List<Stream> streams) {
+        public Header {
+            // Release 0.2.0 has stored neither.
+            doneMillis = doneMillis == 0 ? readMillis + LONGEST_READ_MILLIS : doneMillis;
+            steadyMillis = steadyMillis == 0 ? readMillis : steadyMillis;
+        }
+
+        /** Whether this batch was stored after a backup was complete. For a backup of release 0.2.0, times must do. */
+        public boolean isAfter(Manifest backup) {
+            return backup.log()
+                    .map(span -> sequence > span.end().batch())
+                    .orElseGet(() -> readMillis >= backup.restorableFromMillis());
+        }
+
+        /** Whether no table continues an earlier batch. */
+        public boolean endsGapOfAllTables() {
+            return checkpoint.stream()
+                    .flatMap(state -> state.gaps().stream())
+                    .anyMatch(gap -> gap.nextBatch() == sequence && gap.tables().isEmpty());
+        }
+
         /** The time before which the log has every write to a table. */
         public long completeUntil(String table) {
             return behind.getOrDefault(table, readMillis);
@@ -120,16 +192,19 @@ public final class LogBatch {
     private final Header header;
     private final byte[] encodedHeader;
     private final byte[] body;
+    private final int checksum;
 
-    private LogBatch(Header header, byte[] encodedHeader, byte[] body) {
+    private LogBatch(Header header, byte[] encodedHeader, byte[] body, int checksum) {
         this.header = header;
         this.encodedHeader = encodedHeader;
         this.body = body;
+        this.checksum = checksum;
     }
 
     /** @param body the frames of the header's streams, in their order */
     static LogBatch of(Header header, byte[] body) throws IOException {
-        return new LogBatch(header, BackupFormat.compress(ChecksummedJson.encode(header)), body);
+        byte[] encodedHeader = BackupFormat.compress(ChecksummedJson.encode(header));
+        return new LogBatch(header, encodedHeader, body, checksum(encodedHeader, body));
     }
 
     /**
@@ -156,7 +231,7 @@ public final class LogBatch {
             throw corrupt(file, "a batch has a wrong checksum");
         }
         byte[] json = BackupFormat.SEGMENTED.decompress(encodedHeader, Integer.MAX_VALUE);
-        return new LogBatch(ChecksummedJson.decode(json, Header.class), encodedHeader, body);
+        return new LogBatch(ChecksummedJson.decode(json, Header.class), encodedHeader, body, checksum);
     }
 
     private static byte[] readFully(InputStream in, int length, String file) throws IOException {
@@ -172,7 +247,7 @@ public final class LogBatch {
     }
 
     void writeTo(BackupStorage.Upload out) throws IOException {
-        out.write(prefix(encodedHeader.length, body.length, checksum(encodedHeader, body)));
+        out.write(prefix(encodedHeader.length, body.length, checksum));
         out.write(encodedHeader);
         out.write(body);
     }
@@ -197,6 +272,22 @@ public final class LogBatch {
 
     public Header header() {
         return header;
+    }
+
+    /** Tells this batch from another one with the same number. Never {@link #NO_BATCH}. */
+    long id() {
+        return idOf(checksum);
+    }
+
+    /** The {@link #id} of the batch whose first {@link #PREFIX_BYTES} are given; {@link #NO_BATCH} if they are fewer. */
+    static long idIn(byte[] prefix) {
+        return prefix.length < PREFIX_BYTES
+                ? NO_BATCH
+                : idOf(ByteBuffer.wrap(prefix).getInt(MAGIC.length + 2 * Integer.BYTES));
+    }
+
+    private static long idOf(int checksum) {
+        return Integer.toUnsignedLong(checksum) + 1;
     }
 
     /** The number of bytes that the batch takes in a file. */

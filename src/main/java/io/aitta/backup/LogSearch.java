@@ -139,11 +139,14 @@ public final class LogSearch {
         toMillis = query.toMillis().orElse(Long.MAX_VALUE);
         long end = Math.min(toMillis, head.newest().readMillis());
         fromMillis = Math.max(0, query.fromMillis().orElse(Math.max(0, end) - DEFAULT_PERIOD.toMillis()));
+        var periods = ClockPeriod.of(head);
+        // After a jump of the clock, the wanted times may come again.
+        long lastJump = periods.get(periods.size() - 1).firstBatch();
         try (var reader = log.read(head.listing(), head.startOf(fromMillis))) {
             for (var batch = next(reader); batch != null; batch = next(reader)) {
                 search(batch);
                 long searched = batch.header().completeUntil(query.scope());
-                if (searched - BackupLog.CLOCK_SKEW_MILLIS >= toMillis) {
+                if (batch.header().sequence() >= lastJump && searched - BackupLog.CLOCK_SKEW_MILLIS >= toMillis) {
                     break;
                 }
                 if (ofKey.size() + accidents.size() >= MAX_FINDINGS) {
@@ -154,7 +157,7 @@ public final class LogSearch {
                 }
             }
         }
-        return Optional.of(new Result(Math.max(fromMillis, head.firstMillis()), end, findings()));
+        return Optional.of(new Result(Math.max(fromMillis, Math.min(end, head.firstMillis())), end, findings()));
     }
 
     private @Nullable LogBatch next(BackupLog.Reader reader) throws IOException {

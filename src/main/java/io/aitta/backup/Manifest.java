@@ -1,11 +1,12 @@
 package io.aitta.backup;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import io.aitta.backup.BackupLog.Mark;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.transfer.BinlogCursor.Position;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -24,6 +25,8 @@ import java.util.stream.Collectors;
  * @param startedMillis when the backup started, in Unix milliseconds, by the cluster's clock. The backup has all writes
  *     that were acknowledged before that time
  * @param completedMillis when the backup was complete, by the same clock
+ * @param log the backup's place in the log of a continuous backup; empty if the location had no log, and in a manifest
+ *     of release 0.2.0 or earlier
  */
 public record Manifest(
         int number,
@@ -32,7 +35,17 @@ public record Manifest(
         long startedMillis,
         long completedMillis,
         Scope scope,
-        List<TableBackup> tables) {
+        List<TableBackup> tables,
+        Optional<LogSpan> log) {
+    /**
+     * The place of a backup among the batches of the log. Unlike the backup's times, it cannot be wrong.
+     *
+     * @param start the newest batch before the backup began. The backup has all changes up to that batch
+     * @param end the newest batch when the backup was complete
+     * @param topologyEpoch the epoch of the topology that the backup's tables come from
+     */
+    public record LogSpan(Mark start, Mark end, long topologyEpoch) {}
+
     /**
      * What is backed up or restored.
      *
@@ -80,13 +93,15 @@ public record Manifest(
 
     /**
      * The earliest time that can be restored from this backup, in Unix milliseconds. The backup contains no write from
-     * after this time.
+     * after this time. A write that is dated far beyond the end of the backup had a wrong clock, and is disregarded.
      */
     public long restorableFromMillis() {
+        long end = Math.max(completedMillis, log.map(span -> span.end().readMillis()).orElse(0L));
         return tables.stream()
                 .flatMap(table -> table.files().stream())
                 .mapToLong(PartitionFile::timestampMillis)
-                .reduce(completedMillis, Math::max);
+                .filter(millis -> millis <= end + ClockPeriod.TOLERANCE_MILLIS)
+                .reduce(end, Math::max);
     }
 
     /** The numbers of the earlier backups on which its files are based. */
@@ -200,6 +215,7 @@ public record Manifest(
      * @param afterIndex the log index after which the changes start; 0 in a full backup
      * @param index the log index at which the file ends
      * @param term the Raft term at that log index
+     * @param fingerprint the {@link io.aitta.common.Fingerprint} at that log index
      * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
      * @param events the number of changes in an incremental backup, or of keys in a full backup
      * @param bytes the size of all segments
@@ -215,6 +231,7 @@ public record Manifest(
             long afterIndex,
             long index,
             long term,
+            long fingerprint,
             long timestampMillis,
             long events,
             long bytes,
@@ -242,12 +259,14 @@ public record Manifest(
             return splits.containsKey(successor) ? OptionalLong.of(splits.get(successor)) : OptionalLong.empty();
         }
 
-        BackupPosition position(long tableEpoch, int successor) {
-            return BackupPosition.newBuilder()
-                    .setTableEpoch(tableEpoch)
-                    .setIndex(indexOf(successor).orElseThrow())
-                    .setTerm(term)
-                    .build();
+        /** The position at which the file ends. */
+        public Position end() {
+            return new Position(index, term, fingerprint);
+        }
+
+        /** The position after which the next backup of partition {@code successor} continues. */
+        Position position(int successor) {
+            return successor == partition ? end() : end().ofChild(indexOf(successor).orElseThrow());
         }
     }
 

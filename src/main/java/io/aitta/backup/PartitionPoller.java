@@ -70,6 +70,10 @@ final class PartitionPoller implements AutoCloseable {
         Id id() {
             return new Id(table.getName(), table.getCreatedEpoch(), partition);
         }
+
+        private Stream streamTo(Position end, Map<Integer, Long> splits, int bytes) {
+            return new Stream(table.getName(), partition, Optional.of(after), end, splits, bytes);
+        }
     }
 
     sealed interface Outcome {}
@@ -83,7 +87,7 @@ final class PartitionPoller implements AutoCloseable {
      */
     record Changes(Stream stream, byte[] frames, OptionalLong cutOffAtMillis) implements Outcome {}
 
-    /** The binlog no longer has the wanted changes, or went through a forced recovery. */
+    /** The binlog no longer has the wanted changes, or has another history. */
     record Lost() implements Outcome {}
 
     /** The partition cannot be read now. */
@@ -137,8 +141,10 @@ final class PartitionPoller implements AutoCloseable {
         var live = requests.size() > maxAlwaysRead ? liveState(requests) : Map.<Id, Partition>of();
         var due = new ArrayList<Request>();
         for (Request request : requests) {
-            if (live.containsKey(request.id()) && endsAt(live.get(request.id()), request.after())) {
-                var stream = new Stream(request.table().getName(), request.partition(), request.after(), Map.of(), 0);
+            // The reports have no fingerprints, so each partition is read at least once.
+            Partition state = lastReads.containsKey(request.id()) ? live.get(request.id()) : null;
+            if (state != null && endsAt(state, request.after())) {
+                var stream = request.streamTo(request.after(), Map.of(), 0);
                 outcomes.put(request, new Changes(stream, new byte[0], OptionalLong.empty()));
             } else {
                 due.add(request);
@@ -232,7 +238,7 @@ final class PartitionPoller implements AutoCloseable {
             });
             if (outcome instanceof BinlogCursor.Advanced read) {
                 return new Changes(
-                        new Stream(table.getName(), wanted.partition(), read.end(), read.splits(), frames.size()),
+                        wanted.streamTo(read.end(), read.splits(), frames.size()),
                         frames.toByteArray(),
                         read.isCutOff() ? OptionalLong.of(lastMillis.get()) : OptionalLong.empty());
             }

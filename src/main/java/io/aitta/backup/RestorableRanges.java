@@ -7,7 +7,6 @@ import io.aitta.backup.Manifest.Scope;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,8 +17,8 @@ import java.util.TreeMap;
  * in between are not read; {@link BackupVerifier} checks whether they are intact. Times are Unix milliseconds by the
  * cluster's clock.
  *
- * @param ranges the restorable periods, the oldest first. Between two of them, the log had a gap, or no full backup was
- *     complete yet
+ * @param ranges the restorable times, in the order of the log. Between two ranges, the log had a gap, the clock jumped,
+ *     or no full backup was complete yet
  * @param lastBatchMillis when the newest batch was read from the cluster
  * @param behind the tables that the newest batch could not read to their end, each with the time until which the log
  *     has all its writes
@@ -27,8 +26,16 @@ import java.util.TreeMap;
  */
 public record RestorableRanges(
         List<Range> ranges, long lastBatchMillis, Map<String, Long> behind, boolean awaitsFullBackup) {
-    /** A period in which every point in time can be restored. Both ends are included. */
-    public record Range(long fromMillis, long toMillis) {
+    /**
+     * A range in which every point in time can be restored. Both ends are included.
+     *
+     * @param batch the first batch of the range's {@link ClockPeriod}, which tells apart ranges that have the same time
+     */
+    public record Range(long fromMillis, long toMillis, long batch) {
+        public boolean contains(long millis) {
+            return fromMillis <= millis && millis <= toMillis;
+        }
+
         @Override
         public String toString() {
             return Instant.ofEpochMilli(fromMillis) + " to " + Instant.ofEpochMilli(toMillis);
@@ -51,19 +58,18 @@ public record RestorableRanges(
     public static RestorableRanges of(Head head, Catalog catalog, Scope wanted) {
         var backups = basesOf(head, catalog);
         var gaps = head.checkpoint().gaps().stream()
-                .filter(gap -> gap.tables().isEmpty() || gap.tables().stream().anyMatch(wanted::includes))
-                .sorted(Comparator.comparingLong(Gap::fromMillis))
+                .filter(gap -> gap.affects(wanted))
                 .toList();
-        long end = head.newest().completeUntil(wanted);
         var ranges = new ArrayList<Range>();
-        long start = head.firstMillis();
-        for (Gap gap : gaps) {
-            within(start, gap.fromMillis(), backups).ifPresent(ranges::add);
-            start = Math.max(start, gap.toMillis());
+        for (ClockPeriod period : ClockPeriod.of(head)) {
+            for (Manifest backup : backups) {
+                if (head.startOf(backup) >= head.listing().first()) {
+                    rangeOf(backup, period, gaps, wanted).ifPresent(range -> add(ranges, range));
+                }
+            }
         }
-        within(start, end, backups).ifPresent(ranges::add);
-        long completeSince = start;
-        boolean awaitsFullBackup = backups.stream().allMatch(backup -> backup.startedMillis() < completeSince);
+        boolean awaitsFullBackup =
+                backups.stream().noneMatch(backup -> gaps.stream().allMatch(gap -> gap.precedes(backup)));
         var behind = new TreeMap<>(head.newest().behind());
         behind.keySet().removeIf(table -> !wanted.includes(table));
         return new RestorableRanges(List.copyOf(ranges), head.newest().readMillis(), behind, awaitsFullBackup);
@@ -76,16 +82,35 @@ public record RestorableRanges(
                 .toList();
     }
 
-    /** The restorable part of a period in which the log is complete. */
-    private static Optional<Range> within(long fromMillis, long toMillis, List<Manifest> backups) {
-        return backups.stream()
-                .filter(backup -> backup.startedMillis() >= fromMillis)
-                .findFirst()
-                .map(backup -> new Range(backup.restorableFromMillis(), toMillis))
-                .filter(range -> range.fromMillis() <= range.toMillis());
+    /** The times of a period to which one backup can be rolled forward. */
+    private static Optional<Range> rangeOf(Manifest backup, ClockPeriod period, List<Gap> gaps, Scope wanted) {
+        long to = period.completeUntil(wanted);
+        for (Gap gap : gaps) {
+            if (!gap.precedes(backup) && gap.lastBatch() <= period.lastBatch()) {
+                // A gap of release 0.2.0 has no batch numbers. That release has recorded no jumps either.
+                boolean isInPeriod = gap.nextBatch() == 0 || period.hasBatch(gap.lastBatch());
+                to = Math.min(to, isInPeriod ? gap.fromMillis() : Long.MIN_VALUE);
+            }
+        }
+        long from = period.firstMillisAfter(backup);
+        return from <= to ? Optional.of(new Range(from, to, period.firstBatch())) : Optional.empty();
     }
 
-    public boolean contains(long millis) {
-        return ranges.stream().anyMatch(range -> range.fromMillis() <= millis && millis <= range.toMillis());
+    /** Appends a range, or joins it with the last range if the two overlap in the same period. */
+    private static void add(List<Range> ranges, Range next) {
+        Range last = ranges.isEmpty() ? null : ranges.get(ranges.size() - 1);
+        if (last != null
+                && last.batch() == next.batch()
+                && next.fromMillis() <= last.toMillis()
+                && last.fromMillis() <= next.toMillis()) {
+            ranges.set(
+                    ranges.size() - 1,
+                    new Range(
+                            Math.min(last.fromMillis(), next.fromMillis()),
+                            Math.max(last.toMillis(), next.toMillis()),
+                            last.batch()));
+        } else {
+            ranges.add(next);
+        }
     }
 }

@@ -4,6 +4,11 @@
  * ({@code BackupLog}), which {@code ChangeShipper} writes. The subpackage {@code restore} loads a backup into a
  * cluster.
  *
+ * <p>A restore is exact, or fails. Three rules see to that. A position names one history
+ * ({@link io.aitta.common.Fingerprint}), and each batch continues the one before ({@link io.aitta.backup.LogChain}).
+ * Order comes from batch numbers and log indexes, and a time is a label within one
+ * {@link io.aitta.backup.ClockPeriod}. And {@code RestoreDrill} checks the result end to end.
+ *
  * <p>{@link io.aitta.backup.BackupRepository} has the layout of the files, and says why concurrent runs are safe. The
  * layout is the same in a directory and in S3: only the {@link io.aitta.backup.BackupStorage} differs, which
  * {@code io.aitta.s3} implements for S3. docs/BACKUP.md describes usage and limits.

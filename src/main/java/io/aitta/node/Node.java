@@ -697,7 +697,7 @@ final class Node implements AutoCloseable {
         meters.ofRetention(replicas);
         meters.ofHeap(replicas.resources().heap());
         meters.ofTopology(view);
-        meters.ofContinuousBackup(view, continuousBackupMillis::get);
+        meters.ofBackups(view, continuousBackupMillis::get, replicas.clock()::millis);
         opened(view.subscribe(meters::countEndedMoves));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         system.scheduler()

@@ -287,14 +287,6 @@ final class NodeMeters {
                         .filter(partition -> partition.message().hasParent())
                         .count());
         gauge(
-                "aitta.backup.last.success.timestamp.seconds",
-                "Unix time at which the last successful backup of the whole cluster began; 0 if there was none",
-                view,
-                source -> source.current()
-                        .lastBackup()
-                        .map(last -> last.getStartedMillis() / 1e3)
-                        .orElse(0.0));
-        gauge(
                 "aitta.orchestrator.here",
                 "1 if the orchestrator runs on this node, else 0",
                 messages,
@@ -313,7 +305,17 @@ final class NodeMeters {
      * @param reportedMillis the restorable time in the newest report that this node has received from the backup, in
      *     Unix milliseconds. It may be newer than the time in the topology, which is updated only now and then
      */
-    void ofContinuousBackup(TopologyView view, LongSupplier reportedMillis) {
+    void ofBackups(TopologyView view, LongSupplier reportedMillis, LongSupplier nowMillis) {
+        var recorded = new PastTime();
+        var reported = new PastTime();
+        gauge(
+                "aitta.backup.last.success.timestamp.seconds",
+                "Unix time at which the last successful backup of the whole cluster began; 0 if there was none",
+                view,
+                source -> source.current()
+                        .lastBackup()
+                        .map(last -> recorded.of(last.getStartedMillis(), nowMillis.getAsLong()) / 1e3)
+                        .orElse(0.0));
         gauge(
                 "aitta.backup.continuous.timestamp.seconds",
                 "Unix time until which the continuous backup can restore, as far as this node knows; 0 if there is none",
@@ -321,7 +323,10 @@ final class NodeMeters {
                 source -> source.current()
                         .lastBackup()
                         .filter(last -> last.getContinuous())
-                        .map(last -> Math.max(last.getStartedMillis(), reportedMillis.getAsLong()) / 1e3)
+                        .map(last -> Math.max(
+                                recorded.of(last.getStartedMillis(), nowMillis.getAsLong()),
+                                reported.of(reportedMillis.getAsLong(), nowMillis.getAsLong())))
+                        .map(millis -> millis / 1e3)
                         .orElse(0.0));
     }
 

@@ -124,6 +124,29 @@ public final class S3Storage implements BackupStorage {
     }
 
     @Override
+    public byte[] readStart(String name, int length) throws NoSuchFileException {
+        var start = call("read", name, () -> ifFound(() -> range(name, 0, length)))
+                .orElseThrow(() -> new NoSuchFileException(locate(name)));
+        byte[] bytes = new byte[Math.min(length, start.remaining())];
+        start.get(bytes);
+        return bytes;
+    }
+
+    private ByteBuffer range(String name, long from, long length) {
+        String range = "bytes=" + from + "-" + (from + length - 1);
+        try {
+            return s3.getObjectAsBytes(
+                            get -> get.bucket(bucket).key(prefix + name).range(range))
+                    .asByteBuffer();
+        } catch (S3Exception e) {
+            if (e.statusCode() != RANGE_NOT_SATISFIABLE) {
+                throw e;
+            }
+            return ByteBuffer.allocate(0);
+        }
+    }
+
+    @Override
     public Upload create(String name) {
         return new PartUpload(name);
     }
@@ -217,21 +240,7 @@ public final class S3Storage implements BackupStorage {
         private void requestNext() {
             long from = requested;
             requested += PART_BYTES;
-            ahead.add(inBackground("read", name, () -> ifFound(() -> rangeAt(from))));
-        }
-
-        private ByteBuffer rangeAt(long from) {
-            String range = "bytes=" + from + "-" + (from + PART_BYTES - 1);
-            try {
-                return s3.getObjectAsBytes(
-                                get -> get.bucket(bucket).key(prefix + name).range(range))
-                        .asByteBuffer();
-            } catch (S3Exception e) {
-                if (e.statusCode() != RANGE_NOT_SATISFIABLE) {
-                    throw e;
-                }
-                return ByteBuffer.allocate(0);
-            }
+            ahead.add(inBackground("read", name, () -> ifFound(() -> range(name, from, PART_BYTES))));
         }
 
         private boolean isAtEnd() throws NoSuchFileException {

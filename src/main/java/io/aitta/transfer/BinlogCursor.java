@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import io.aitta.common.Fingerprint;
 import io.aitta.common.Invariant;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
@@ -22,13 +23,22 @@ import java.util.function.Supplier;
  * @param position the last log entry that the caller has
  */
 public record BinlogCursor(String table, long tableEpoch, int partition, Position position) {
-    /** A position in the binlog of a partition. The term only serves to notice a forced recovery. */
-    public record Position(long index, long term) {
+    /**
+     * A position in one history of a partition's binlog. The node rejects it in any other history: the term shows a
+     * forced recovery, and the {@link Fingerprint} a disk that was put back.
+     */
+    public record Position(long index, long term, long fingerprint) {
+        /** A position whose fingerprint is unknown. */
+        public Position(long index, long term) {
+            this(index, term, Fingerprint.UNKNOWN);
+        }
+
         /** The position up to which a stream of rows or changes is complete. */
         public static Position of(BackupEnd end) {
-            long index =
-                    end.hasLastIndex() ? end.getLastIndex() : end.getPosition().getIndex();
-            return new Position(index, end.getPosition().getTerm());
+            var head = end.getPosition();
+            return end.hasLastIndex()
+                    ? new Position(end.getLastIndex(), head.getTerm(), end.getLastFingerprint())
+                    : new Position(head.getIndex(), head.getTerm(), head.getFingerprint());
         }
 
         /** Where the binlog of a child begins, if the changes that end at this position have its split. */
@@ -57,8 +67,12 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
         }
     }
 
-    /** The binlog no longer has the changes after the position, or went through a forced recovery. */
-    public record Lost() implements Outcome {}
+    /**
+     * The binlog does not have the changes after the position.
+     *
+     * @param isFork whether the position is known to be of another history, rather than too old for the binlog
+     */
+    public record Lost(boolean isFork) implements Outcome {}
 
     /** The table was dropped and created again. */
     public record TableReplaced() implements Outcome {}
@@ -72,7 +86,8 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
                 .setAfter(BackupPosition.newBuilder()
                         .setTableEpoch(tableEpoch)
                         .setIndex(position.index())
-                        .setTerm(position.term()));
+                        .setTerm(position.term())
+                        .setFingerprint(position.fingerprint()));
     }
 
     /**
@@ -86,7 +101,7 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
         if (begin.getTableEpoch() != tableEpoch) {
             return new TableReplaced();
         } else if (begin.getWhole()) {
-            return new Lost();
+            return new Lost(begin.getForked());
         }
         Invariant.check(
                 begin.getAfterIndex() == position.index(),

@@ -304,6 +304,7 @@ class BackupCreatorTest extends BackupFixture {
                 as,
                 OptionalInt.empty(),
                 OptionalLong.empty(),
+                OptionalLong.empty(),
                 OptionalInt.empty(),
                 overwrite,
                 Restore.Options.DEFAULT.temporary());
@@ -321,6 +322,7 @@ class BackupCreatorTest extends BackupFixture {
                 Manifest.Scope.of("nope"),
                 Optional.empty(),
                 OptionalInt.empty(),
+                OptionalLong.empty(),
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 false,

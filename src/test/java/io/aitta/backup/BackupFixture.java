@@ -73,6 +73,12 @@ public abstract class BackupFixture extends SingleNodeFixture {
             return node.now().plus(clockAhead);
         }
 
+        /** The time that {@link #clockAhead} adds has really passed. */
+        @Override
+        public long nanoTime() {
+            return System.nanoTime() + clockAhead.toNanos();
+        }
+
         /** Other tests leave scripts in the shared node. */
         @Override
         public ClusterData clusterData() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.LogBatch.Checkpoint;
+import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.LogBatch.Header;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Role;
@@ -44,12 +45,15 @@ class BackupLogTest {
 
     private static LogBatch batch(long sequence) throws IOException {
         long group = sequence - (sequence - 1) % 3;
-        var checkpoint = Optional.of(new Checkpoint("cluster", Manifest.Scope.CLUSTER, List.of()))
+        var checkpoint = Optional.of(new Checkpoint("cluster", Manifest.Scope.CLUSTER, List.of(), List.of()))
                 .filter(first -> sequence == group);
         var header = new Header(
                 sequence,
+                LogBatch.NO_BATCH,
                 group,
                 group * HOUR,
+                sequence * HOUR,
+                sequence * HOUR,
                 sequence * HOUR,
                 Map.of(),
                 1,
@@ -61,8 +65,13 @@ class BackupLogTest {
         return LogBatch.of(header, new byte[10]);
     }
 
-    private long merge() throws IOException {
-        return log.merge(batch(8).header(), corrupt -> problems.add(corrupt.getMessage()));
+    private List<Gap> merge() throws IOException {
+        var gaps = new ArrayList<Gap>();
+        log.merge(batch(8).header(), (corrupt, gap) -> {
+            problems.add(corrupt.getMessage());
+            gaps.add(gap);
+        });
+        return gaps;
     }
 
     private static List<Long> rest(BackupLog.Reader reader) throws IOException {
@@ -81,7 +90,7 @@ class BackupLogTest {
     void aReaderContinuesWhileItsBatchesAreMerged() throws IOException {
         try (var reader = log.read(log.list(), 1)) {
             assertThat(reader.next().header()).isEqualTo(batch(1).header());
-            assertThat(merge()).isZero();
+            assertThat(merge()).isEmpty();
             assertThat(rest(reader)).containsExactly(2L, 3L, 4L, 5L, 6L, 7L, 8L);
         }
         assertThat(log.list().tail()).containsExactly(7L, 8L);
@@ -109,7 +118,7 @@ class BackupLogTest {
     @Test
     void aCorruptGroupIsKeptAndNamedAndTheOthersAreMerged() throws IOException {
         Files.writeString(inTail(2), "x".repeat(100));
-        assertThat(merge()).isEqualTo(4 * HOUR);
+        assertThat(merge()).containsExactly(new Gap(1, HOUR, 4, 4 * HOUR, List.of()));
         assertThat(problems).singleElement().asString().contains(inTail(2).toString());
         assertThat(log.list().tail()).containsExactly(1L, 2L, 3L, 7L, 8L);
         try (var reader = log.read(log.list(), 2)) {

@@ -231,6 +231,7 @@ class BackupPropertyTest extends BackupFixture {
                 Optional.of("copy"),
                 number,
                 until,
+                OptionalLong.empty(),
                 OptionalInt.of(partitions),
                 true,
                 Restore.Options.DEFAULT.temporary());

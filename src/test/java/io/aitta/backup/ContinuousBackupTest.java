@@ -262,6 +262,8 @@ class ContinuousBackupTest extends BackupFixture {
         states.forEach((millis, state) ->
                 assertThat(restored("t", millis)).as("at %d", millis).isEqualTo(state));
         assertThat(restored("t", null)).isEqualTo(content("t"));
+        assertThat(restored("t", Instant.ofEpochMilli(states.firstKey()) + "@1"))
+                .isEqualTo(states.firstEntry().getValue());
         assertThat(backups).hasSize(1);
     }
 
@@ -302,6 +304,31 @@ class ContinuousBackupTest extends BackupFixture {
             List<StoredScript> scripts =
                     BackupSource.of(aitta.client(), TIMEOUT).clusterData().scripts();
             assertThat(result.out()).contains("\"scripts\":" + scripts.size() + ",");
+        }
+    }
+
+    @Test
+    void theDrillReproducesAFullBackupOfAllTypesFromTheLog() throws IOException {
+        restart(BackupSource.of(aitta.client(), TIMEOUT));
+        ship();
+        try (var redis = new EveryType(aitta.redisAddress())) {
+            redis.run("HSET packed a 1 b 2");
+            backup.backUpIfDue();
+            var tooEarly = shell.runLine("backup verify --deep " + root);
+            assertThat(tooEarly.status()).isEqualTo(1);
+            assertThat(tooEarly.err()).contains("'aitta backup create --full' adds one");
+            redis.run("HDEL packed a");
+            redis.fill();
+            splitTable("t", 3);
+            put("t", "key-1", "before the second backup");
+            assertThat(shell.runLine("backup create --full " + root).status()).isZero();
+            put("t", "key-1", "after it");
+            ship();
+
+            var drill = json("verify", "--deep").get("drill");
+            assertThat(drill.get("keys").asInt()).isEqualTo(20 + redis.content().size());
+            assertThat(shell.runLine("backup verify --deep " + root).out())
+                    .contains("no corruption found; compared backup 1 and the log with backup 2");
         }
     }
 
@@ -379,8 +406,11 @@ class ContinuousBackupTest extends BackupFixture {
         ship();
 
         assertThat(json("show", "").get("awaits_full_backup").asBoolean()).isTrue();
-        assertThat(restore("t", null).err()).contains("table 't' only until", "a gap follows");
-        assertThat(content("copy")).isEqualTo(shipped);
+        var rejected = restore("t", null);
+        assertThat(rejected.status()).isEqualTo(3);
+        assertThat(rejected.err()).contains("table 't' only until", "a gap follows");
+        assertThat(restored("t", rejected.err().replaceFirst("(?s).*--until (batch:\\d+).*", "$1")))
+                .isEqualTo(shipped);
         assertThat(restored("u", inGap)).isEqualTo(content("u"));
         reports.clear();
         backup.report();
@@ -548,6 +578,9 @@ class ContinuousBackupTest extends BackupFixture {
             firstBatch.get();
         }
         assertThat(notes).anyMatch(note -> note.contains("has grown meanwhile"));
+        for (int round = 0; round < ChangeShipper.QUIET_ROUNDS; round++) {
+            ship();
+        }
         backup.backUpIfDue();
         assertThat(backups).hasSize(1);
     }

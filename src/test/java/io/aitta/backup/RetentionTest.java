@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -28,10 +29,11 @@ class RetentionTest {
     private void backUp(Scope scope, int... bases) throws IOException {
         int number = newest == null ? 1 : newest.number() + 1;
         var files = IntStream.of(bases)
-                .mapToObj(base -> new PartitionFile(0, SlotRange.ALL, Map.of(), base, 0, 0, 0, 0, 0, 0, "0", List.of()))
+                .mapToObj(base ->
+                        new PartitionFile(0, SlotRange.ALL, Map.of(), base, 0, 0, 0, 0, 0, 0, 0, "0", List.of()))
                 .toList();
         var table = new TableBackup("t", 1, true, 1, Map.of(), TableOptions.getDefaultInstance(), files);
-        newest = new Manifest(number, beginRun(number), "cluster", 0, 0, scope, List.of(table));
+        newest = new Manifest(number, beginRun(number), "cluster", 0, 0, scope, List.of(table), Optional.empty());
         BackupRepository.in(root).complete(newest);
     }
 

@@ -380,6 +380,7 @@ class SegmentedBackupTest extends BackupFixture {
                 Optional.of("copy"),
                 OptionalInt.empty(),
                 OptionalLong.empty(),
+                OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
                 temporaryDirectory);

@@ -95,6 +95,9 @@ final class CheckRules {
      */
     static final Duration MAX_BACKUP_AGE = Duration.ofHours(26);
 
+    /** How far a backup's time may lie in the future, because it may come from the clock of another node. */
+    private static final Duration MAX_BACKUP_SKEW = Duration.ofMinutes(1);
+
     /** The age at which a continuous backup is reported as stalled. It records its progress every 10 minutes. */
     static final Duration MAX_CONTINUOUS_BACKUP_AGE = Duration.ofMinutes(15);
 
@@ -677,13 +680,21 @@ final class CheckRules {
      */
     private void backup(RecordBackupRequest last) {
         var age = Duration.ofMillis(cluster.nowMillis() - last.getStartedMillis());
-        if (last.getContinuous() && age.compareTo(MAX_CONTINUOUS_BACKUP_AGE) > 0) {
+        if (age.compareTo(MAX_BACKUP_SKEW.negated()) < 0) {
+            add(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_BACKUP,
+                    "the last backup, in " + last.getLocation() + ", is dated " + -age.toMinutes()
+                            + " minutes into the future, so its age is unknown; check the clocks of the nodes, and that"
+                            + " 'aitta backup create' still runs");
+        } else if (last.getContinuous() && age.compareTo(MAX_CONTINUOUS_BACKUP_AGE) > 0) {
             add(
                     CHECK_VERDICT_HEALTHY,
                     CHECK_KIND_BACKUP,
                     "the continuous backup in " + last.getLocation() + " has recorded no progress for "
                             + age.toMinutes()
-                            + " minutes; check the process that runs 'aitta backup create --follow'");
+                            + " minutes; check the process that runs 'aitta backup create --follow'. 'aitta backup show'"
+                            + " tells whether it is behind, or has a gap that awaits a full backup");
         } else if (age.compareTo(MAX_BACKUP_AGE) > 0) {
             add(
                     CHECK_VERDICT_HEALTHY,

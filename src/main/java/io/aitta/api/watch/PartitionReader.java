@@ -4,10 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.common.Fingerprint;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
@@ -50,6 +52,7 @@ final class PartitionReader {
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
     private final Selection selection;
+    private final boolean isOfOneKey;
     private final WatchEvents.Form form;
     private final long recordNanos;
     /** The stream ends early once its events have reached this size. */
@@ -77,7 +80,11 @@ final class PartitionReader {
      */
     private long untilIndex;
 
+    /** The newest entry with a change that was sent; null if there is none. */
+    private @Nullable Changed newestSent;
+
     private boolean whole;
+    private boolean forked;
     private boolean ended;
     private long events;
     private long bytes;
@@ -92,6 +99,7 @@ final class PartitionReader {
         this.selection = key.isEmpty()
                 ? Selection.of(KeySpan.ALL)
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
+        this.isOfOneKey = !key.isEmpty();
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -135,25 +143,30 @@ final class PartitionReader {
             // A negative index cannot be a valid log position.
             return scanInstead();
         }
+        return changesAfter(after, recordBytes()).thenCompose(reply -> {
+            if (position != null && !continues(reply)) {
+                // Some changes were sent already, so the client must begin again. It then gets all data.
+                throw ApiException.of(new Rejection(
+                        ErrorReason.SCAN_EXPIRED,
+                        "the changes of " + partition + " were removed from the binlog while they were read"));
+            }
+            if (!(reply instanceof ChangesReply.Page page)) {
+                return scanInstead();
+            }
+            return position == null ? addFirstChanges(page) : addChanges(page);
+        });
+    }
+
+    /** The reply is never a rejection: the stage fails instead. */
+    private CompletionStage<ChangesReply> changesAfter(long after, int limitBytes) {
+        var query = new Query.Changes(after, KeySpan.ALL, limitBytes, false);
         return partitions
-                .changes(
-                        partition,
-                        new Query.Changes(after, KeySpan.ALL, recordBytes(), false),
-                        ReadLevel.STRONG,
-                        System.nanoTime() + recordNanos)
-                .thenCompose(reply -> {
+                .changes(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
+                .thenApply(reply -> {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
                     }
-                    if (position != null && !continues(reply)) {
-                        // Some changes were sent already, so the client must begin again. It then gets all data.
-                        throw ApiException.of(new Rejection(
-                                ErrorReason.SCAN_EXPIRED,
-                                "the changes of " + partition + " were removed from the binlog while they were read"));
-                    }
-                    return reply instanceof ChangesReply.Page page && addChanges(page)
-                            ? CompletableFuture.completedFuture(null)
-                            : scanInstead();
+                    return reply;
                 });
     }
 
@@ -167,20 +180,22 @@ final class PartitionReader {
                 && !new Term(position().getTerm()).isOfEarlierRecoveryEpochThan(new Term(page.term()));
     }
 
-    /**
-     * Turns a page of changes into records.
-     *
-     * @return false if the earlier position belongs to another history, so that the partition must be scanned
-     */
-    private boolean addChanges(ChangesReply.Page page) {
-        if (position == null) {
-            setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
-            untilIndex = untilIndex == 0 ? page.index() : untilIndex;
-            if (!isOfThisHistory(earlier.get())) {
-                return false;
+    /** Begins the stream of changes, or scans the partition if the earlier position belongs to another history. */
+    private CompletionStage<Void> addFirstChanges(ChangesReply.Page page) {
+        setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
+        untilIndex = untilIndex == 0 ? page.index() : untilIndex;
+        return isOfThisHistory(earlier.get(), page).thenCompose(isSame -> {
+            if (!isSame) {
+                forked = true;
+                return scanInstead();
             }
             begin(earlier.get().getIndex());
-        }
+            return addChanges(page);
+        });
+    }
+
+    /** Turns a page of changes into records. */
+    private CompletionStage<Void> addChanges(ChangesReply.Page page) {
         var entries = page.changes().entries().stream()
                 .filter(entry -> entry.index() <= untilIndex)
                 .toList();
@@ -192,30 +207,112 @@ final class PartitionReader {
                 add(response.getEventsList());
             }
         }
+        newestSent = newestChange(entries, untilIndex, newestSent);
         index = Math.min(untilIndex, page.changes().lookedAtTo());
         if (index == untilIndex || bytes >= maxBytes) {
-            if (index < position().getIndex()) {
-                end.setLastIndex(index);
-            }
-            end();
-        } else if (entries.isEmpty()) {
+            return fingerprintOfSent().thenAccept(this::endChanges);
+        }
+        if (entries.isEmpty()) {
             // An empty record shows the client that the read is still in progress.
             add(List.of());
         }
-        return true;
+        return CompletableFuture.completedFuture(null);
+    }
+
+    private void endChanges(long fingerprint) {
+        if (index < position().getIndex()) {
+            end.setLastIndex(index).setLastFingerprint(fingerprint);
+        } else {
+            position = position().toBuilder().setFingerprint(fingerprint).build();
+        }
+        end();
+    }
+
+    // ---- histories
+
+    /**
+     * Whether an earlier position belongs to the same log. It does not if the table was created again, after a forced
+     * recovery, or if the disk was put back to a time before that position.
+     */
+    private CompletionStage<Boolean> isOfThisHistory(BackupPosition before, ChangesReply.Page page) {
+        boolean isPossible = before.getTableEpoch() == partition.tableEpoch()
+                && before.getIndex() <= untilIndex
+                && untilIndex <= page.index()
+                && before.getTerm() >= 0
+                && !new Term(before.getTerm()).isOfEarlierRecoveryEpochThan(new Term(page.term()));
+        // Spares an idle partition from reading its last entry, which may be large, for each request.
+        boolean isIdle = before.getIndex() == page.index()
+                && Fingerprint.hasTimestamp(before.getFingerprint(), page.timestampMillis());
+        if (!isPossible || isIdle || before.getFingerprint() == Fingerprint.UNKNOWN) {
+            return CompletableFuture.completedFuture(isPossible);
+        }
+        return fingerprintAt(before.getIndex())
+                .thenApply(found -> !Fingerprint.conflict(found, before.getFingerprint()));
+    }
+
+    /** The fingerprint at the index up to which changes were sent. */
+    private CompletionStage<Long> fingerprintOfSent() {
+        if (newestSent != null) {
+            boolean isInWindow = index - newestSent.index() < Fingerprint.WINDOW;
+            return CompletableFuture.completedFuture(isInWindow ? fingerprintOf(newestSent) : Fingerprint.NO_CHANGE);
+        }
+        var before = earlier.get();
+        return index == before.getIndex() && before.getFingerprint() != Fingerprint.UNKNOWN
+                ? CompletableFuture.completedFuture(before.getFingerprint())
+                : fingerprintAt(index);
+    }
+
+    private CompletionStage<Long> fingerprintAt(long at) {
+        return searchBackward(Math.max(0, at - Fingerprint.WINDOW), at, 1);
     }
 
     /**
-     * Whether an earlier position belongs to the same log. It does not if the table was created again, or after a
-     * forced recovery.
+     * Finds the newest change in the entries after {@code floor} and up to {@code to}. It is usually in the last entry,
+     * so only {@code span} entries are read at first, and four times as many in each further step.
      */
-    private boolean isOfThisHistory(BackupPosition before) {
-        return before.getTableEpoch() == position().getTableEpoch()
-                && before.getIndex() <= untilIndex
-                && untilIndex <= position().getIndex()
-                && before.getTerm() >= 0
-                && !new Term(before.getTerm())
-                        .isOfEarlierRecoveryEpochThan(new Term(position().getTerm()));
+    private CompletionStage<Long> searchBackward(long floor, long to, long span) {
+        if (to <= floor) {
+            return CompletableFuture.completedFuture(Fingerprint.NO_CHANGE);
+        }
+        long after = Math.max(floor, to - span);
+        return searchForward(after, to, null).thenCompose(found -> {
+            if (found == Fingerprint.NO_CHANGE) {
+                return searchBackward(floor, after, 4 * span);
+            }
+            // The binlog may begin within the span.
+            return found == Fingerprint.UNKNOWN && to - after > 1
+                    ? searchBackward(floor, to, 1)
+                    : CompletableFuture.completedFuture(found);
+        });
+    }
+
+    private CompletionStage<Long> searchForward(long after, long to, @Nullable Changed newest) {
+        if (after >= to) {
+            return CompletableFuture.completedFuture(newest == null ? Fingerprint.NO_CHANGE : fingerprintOf(newest));
+        }
+        return changesAfter(after, to - after == 1 ? 1 : RECORD_BYTES).thenCompose(reply -> {
+            if (!(reply instanceof ChangesReply.Page page) || page.changes().lookedAtTo() <= after) {
+                return CompletableFuture.completedFuture(Fingerprint.UNKNOWN);
+            }
+            var changes = page.changes();
+            return searchForward(changes.lookedAtTo(), to, newestChange(changes.entries(), to, newest));
+        });
+    }
+
+    private static @Nullable Changed newestChange(List<Changed> entries, long to, @Nullable Changed otherwise) {
+        return entries.stream()
+                .filter(entry -> entry.index() <= to && entry.changes().getChangesCount() > 0)
+                .reduce((older, newer) -> newer)
+                .orElse(otherwise);
+    }
+
+    private static long fingerprintOf(Changed entry) {
+        var last = entry.changes().getChanges(entry.changes().getChangesCount() - 1);
+        return Fingerprint.of(
+                entry.index(),
+                entry.changes().getTimestampMillis(),
+                last.getKey().asReadOnlyByteBuffer(),
+                last.getValue().asReadOnlyByteBuffer());
     }
 
     // ---- all data
@@ -230,21 +327,32 @@ final class PartitionReader {
         var query = new ScanQuery(selection, null, next, RECORD_ROWS, recordBytes(), false, snapshot, false, true);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
-                .thenAccept(reply -> {
+                .thenCompose(reply -> {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
                     }
-                    addRows((ScanReply.Page) reply);
+                    var page = (ScanReply.Page) reply;
+                    keepSnapshot(page.snapshot());
+                    return beginRows(page).thenRun(() -> addRows(page));
                 });
     }
 
-    private void addRows(ScanReply.Page page) {
-        keepSnapshot(page.snapshot());
-        if (position == null) {
-            whole = true;
-            setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
-            begin(0);
+    /** Takes the position from the first page. Does nothing for later pages. */
+    private CompletionStage<Void> beginRows(ScanReply.Page page) {
+        if (position != null) {
+            return CompletableFuture.completedFuture(null);
         }
+        whole = true;
+        setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
+        begin(0);
+        return isOfOneKey
+                ? CompletableFuture.completedFuture(null)
+                : fingerprintAt(page.index())
+                        .thenAccept(found -> position =
+                                position().toBuilder().setFingerprint(found).build());
+    }
+
+    private void addRows(ScanReply.Page page) {
         checkSnapshot(page.index());
         add(RowEvents.of(page.rows().rows()));
         next = page.rows().next();
@@ -287,6 +395,7 @@ final class PartitionReader {
         ready.add(BackupRecord.newBuilder()
                 .setBegin(BackupBegin.newBuilder()
                         .setWhole(whole)
+                        .setForked(forked)
                         .setContinued(next != null)
                         .setIndex(position().getIndex())
                         .setAfterIndex(afterIndex)

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.InstantSource;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
@@ -45,6 +46,8 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
     @SuppressWarnings("NullAway.Init")
     private RowSplitter parts;
 
+    private long lastingKeys;
+
     BackupRows(Replay replay) {
         this.replay = replay;
     }
@@ -60,13 +63,22 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
                 : sink.write(key, row);
     }
 
+    /** The number of keys so far that never expire, neither as a whole nor field by field. */
+    long lastingKeys() {
+        return lastingKeys;
+    }
+
     @Override
     public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
-        replay.into(event -> take(event, pump));
+        forEach(pump::write);
+    }
+
+    void forEach(BiConsumer<Key, Row> receiver) throws IOException {
+        replay.into(event -> take(event, receiver));
         endCollection();
     }
 
-    private void take(Event event, Pump<Key> pump) {
+    private void take(Event event, BiConsumer<Key, Row> receiver) {
         if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
             event.getFieldsList()
                     .forEach(row -> codec.decode(row.getName(), row.getValue()).ifPresent(parts::add));
@@ -74,12 +86,16 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
         }
         endCollection();
         var key = Key.of(event);
+        if (key.expiresAtMillis.isEmpty() && !ReplayedRows.hasExpiringFields(event)) {
+            lastingKeys++;
+        }
         if (event.getKind() == Event.Kind.KIND_SET) {
-            pump.write(key, new Row(key.name, event.getValue(), OptionalLong.empty()));
+            receiver.accept(key, new Row(key.name, event.getValue(), OptionalLong.empty()));
         } else {
             collection = event;
             codec = new ElementCodec(event.getType());
-            parts = new RowSplitter(key.name, event.getType(), OptionalLong.empty(), part -> pump.write(key, part));
+            parts = new RowSplitter(
+                    key.name, event.getType(), OptionalLong.empty(), part -> receiver.accept(key, part));
         }
     }
 

@@ -2,7 +2,6 @@ package io.aitta.backup.restore;
 
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
-import io.aitta.backup.BackupChain;
 import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupStorage;
@@ -44,12 +43,24 @@ final class ChangeReplay {
         void accept(EventReader source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
     }
 
+    /**
+     * What is replayed.
+     *
+     * @param slots files from before a split also have events of other slots, which are skipped
+     * @param links a full backup, followed by incremental ones. Empty for a table that only the log has
+     * @param logged the changes from the log of a continuous backup that follow those files; empty if no log is used
+     * @param untilIndex changes with a higher log index are left out
+     */
+    record Part(SlotRange slots, List<Link> links, Optional<ChangeSpool> logged, long untilIndex) {
+        static final long ALL_CHANGES = Long.MAX_VALUE;
+    }
+
     private final BackupStorage storage;
     private final Path temporary;
     private final SlotRange slots;
     private final List<Link> links;
     private final Optional<ChangeSpool> logged;
-    private final long untilMillis;
+    private final long untilIndex;
     private final LongConsumer progress;
     private final ChangedKeys changed;
     private final Closer resources = Closer.create();
@@ -59,27 +70,15 @@ final class ChangeReplay {
 
     /**
      * @param temporary the directory in which the database is created
-     * @param slots the slots of the partition. Files from before a split also have events of other slots, which are
-     *     skipped
-     * @param links a full backup, followed by incremental ones. Empty for a table that only the log has
-     * @param logged the changes from the log of a continuous backup that follow those files; empty if no log is used
-     * @param untilMillis later changes are left out; in Unix milliseconds
      * @param progress is called after each record with a number of bytes. These numbers add up to the size of the files
      */
-    ChangeReplay(
-            BackupStorage storage,
-            Path temporary,
-            SlotRange slots,
-            List<Link> links,
-            Optional<ChangeSpool> logged,
-            long untilMillis,
-            LongConsumer progress) {
+    ChangeReplay(BackupStorage storage, Path temporary, Part part, LongConsumer progress) {
         this.storage = storage;
         this.temporary = temporary;
-        this.slots = slots;
-        this.links = links;
-        this.logged = logged;
-        this.untilMillis = untilMillis;
+        this.slots = part.slots();
+        this.links = part.links();
+        this.logged = part.logged();
+        this.untilIndex = part.untilIndex();
         this.progress = progress;
         long changesInFiles = links.stream()
                 .flatMap(link -> link.file().segments().stream())
@@ -115,7 +114,7 @@ final class ChangeReplay {
         for (Link link : links) {
             try (var changes = new SegmentEvents(storage, link, true, bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
-                    if (isWanted(link, change)) {
+                    if (isWanted(change)) {
                         receiver.accept(changes, change, hasSeveralSnapshots(link));
                     }
                 }
@@ -124,7 +123,7 @@ final class ChangeReplay {
         if (logged.isPresent()) {
             try (var changes = logged.get().read(bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
-                    if (isInSlots(change)) {
+                    if (isWanted(change)) {
                         receiver.accept(changes, change, false);
                     }
                 }
@@ -157,8 +156,8 @@ final class ChangeReplay {
         }
     }
 
-    private boolean isWanted(Link link, Event change) {
-        return isInSlots(change) && BackupChain.isWithin(link, change.getTimestampMillis(), untilMillis);
+    private boolean isWanted(Event change) {
+        return change.getIndex() <= untilIndex && isInSlots(change);
     }
 
     /** Whether an event of the full backup is restored as it is. */

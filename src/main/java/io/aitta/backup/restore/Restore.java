@@ -1,19 +1,15 @@
 package io.aitta.backup.restore;
 
-import io.aitta.backup.BackupChain;
 import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
-import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.BackupRepository;
-import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.ChunkReader;
 import io.aitta.backup.ClusterData;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
-import io.aitta.backup.RestorableRanges;
+import io.aitta.backup.restore.ChangeReplay.Part;
 import io.aitta.client.AittaException;
-import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.User;
 import io.aitta.transfer.Checkpoint;
@@ -37,9 +33,9 @@ import java.util.stream.Stream;
 
 /**
  * Restores tables to their state in a backup, at a time between two backups, or at a time in the log of a continuous
- * backup, and then scripts and users. It first verifies all files that it needs and checks the target tables, and writes
- * only if nothing is wrong. If it is to delete data, it also makes a dry run. Only {@link #stop} may be called from other
- * threads.
+ * backup, and then scripts and users. {@link RestorePlanner} finds the files. The restore verifies them and checks the
+ * target tables, and writes only if nothing is wrong. If it is to delete data, it also makes a dry run. After writing a
+ * table, it counts the table's keys. Only {@link #stop} may be called from other threads.
  */
 public final class Restore {
     private static final int TRIES = 10;
@@ -52,6 +48,8 @@ public final class Restore {
      *     needs. The log of a continuous backup is applied only if this is empty
      * @param untilMillis the point in time to restore, in Unix milliseconds by the clocks of the cluster that was
      *     backed up; later changes are left out. Empty to restore all changes
+     * @param batch with {@code untilMillis}, a batch of the log that says which occurrence of that time is meant, if the
+     *     clock was set back. Alone, the last batch to apply. Otherwise empty
      * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
      * @param temporary the directory for the temporary database
@@ -61,6 +59,7 @@ public final class Restore {
             Optional<String> as,
             OptionalInt number,
             OptionalLong untilMillis,
+            OptionalLong batch,
             OptionalInt partitions,
             boolean overwrite,
             Path temporary) {
@@ -68,6 +67,7 @@ public final class Restore {
                 Scope.CLUSTER,
                 Optional.empty(),
                 OptionalInt.empty(),
+                OptionalLong.empty(),
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 false,
@@ -119,9 +119,6 @@ public final class Restore {
      */
     public record State(Phase phase, long rows, long bytes, long done, long total) {}
 
-    /** The files of the backups for some slots, and the changes from the log that follow them. */
-    private record Part(SlotRange slots, List<Link> links, Optional<ChangeSpool> logged) {}
-
     /**
      * @param partitions the number of partitions that the table had when it was backed up
      * @param exists whether the target table existed before the restore
@@ -149,9 +146,6 @@ public final class Restore {
     private final RestoreTarget target;
     private final Options options;
     private final Consumer<State> listener;
-    /** The point in time to restore, in Unix milliseconds; {@link Long#MAX_VALUE} to restore all changes. */
-    private final long untilMillis;
-
     private final List<String> warnings = new ArrayList<>();
 
     private Phase phase = Phase.READ_LOG;
@@ -172,7 +166,6 @@ public final class Restore {
         this.target = target;
         this.options = options;
         this.listener = listener;
-        this.untilMillis = options.untilMillis().orElse(Long.MAX_VALUE);
     }
 
     /**
@@ -189,52 +182,12 @@ public final class Restore {
      * @throws AittaException if the cluster does not accept a request
      */
     public Result run() throws IOException {
-        var catalog = repository.catalog();
-        var log = repository.log();
-        var head = options.number().isPresent() ? Optional.<Head>empty() : log.head(log.list());
-        var base = head.flatMap(end -> baseForLog(end, catalog));
-        return base.isPresent() ? restoreWithLog(catalog, base.get(), head.get()) : restoreBackups(catalog, head);
-    }
-
-    /** Returns the backup from which the log leads to the wanted state; empty if the log does not have that state. */
-    private Optional<Manifest> baseForLog(Head head, Catalog catalog) {
-        boolean isInLog = options.untilMillis().isPresent()
-                ? RestorableRanges.of(head, catalog, options.scope()).contains(untilMillis)
-                : catalog.manifests().stream()
-                        .filter(backup -> backup.scope().covers(options.scope())
-                                || backup.scope().equals(head.checkpoint().scope()))
-                        .allMatch(
-                                backup -> backup.startedMillis() < head.newest().readMillis());
-        return RestorableRanges.basesOf(head, catalog).stream()
-                .filter(backup -> isInLog && backup.restorableFromMillis() <= untilMillis)
-                .reduce((older, newer) -> newer);
-    }
-
-    private Result restoreWithLog(Catalog catalog, Manifest base, Head head) throws IOException {
-        rejectIfPartial(base, catalog);
-        var inBase = base.tables().stream()
-                .filter(table -> options.scope().includes(table.name()))
-                .toList();
-        inBase.forEach(Restore::checkHasAllSlots);
-        // Reading the log may take long, so the tables that are certain to be restored are checked first.
-        for (var logged : head.ofGroup().tables().orElseThrow()) {
-            base.table(logged.name(), logged.definition().epoch())
-                    .filter(inBase::contains)
-                    .ifPresent(table -> checkTarget(plan(table, 1, List.of())));
-        }
-        try (var staged = new StagedLog(base, options.scope(), untilMillis, options.temporary())) {
-            staged.read(repository.log(), head, this::showBatches, warnings::add);
-            var chain = new BackupChain(catalog.manifests());
-            var plans = staged.tables().stream()
-                    .map(table -> plan(chain, base, table))
+        try (var planner = new RestorePlanner(repository, options, this::showBatches, warnings::add)) {
+            var found = planner.plan(table -> checkTarget(plan(table, 1, List.of())));
+            var plans = found.tables().stream()
+                    .map(table -> plan(table.table(), table.partitions(), table.parts()))
                     .toList();
-            if (plans.isEmpty()) {
-                throw new BackupException("the continuous backup has " + noTable() + " at "
-                        + (options.untilMillis().isPresent() ? Instant.ofEpochMilli(untilMillis) : "its end")
-                        + "; 'aitta backup search' finds when a table was dropped");
-            }
-            var clusterData = clusterData(base, staged.clusterData());
-            return restore(base, staged.completeUntil(), plans, clusterData);
+            return restore(found.backup(), found.logUntilMillis(), plans, clusterData(found.backup(), found.clusterData()));
         }
     }
 
@@ -242,36 +195,6 @@ public final class Restore {
         done = read;
         total = all;
         advance(0);
-    }
-
-    /**
-     * Restores from the numbered backups alone.
-     *
-     * @param head the end of a continuous backup's log that cannot provide the wanted state, for the error message;
-     *     empty if no log was considered
-     */
-    private Result restoreBackups(Catalog catalog, Optional<Head> head) throws IOException {
-        var chain = new BackupChain(catalog.manifests());
-        Manifest manifest;
-        List<Plan> plans;
-        try {
-            manifest = manifest(catalog, chain);
-            rejectIfPartial(manifest, catalog);
-            plans = plans(chain, manifest);
-        } catch (BackupException e) {
-            if (head.isEmpty() || options.untilMillis().isEmpty() || e instanceof BackupException.Corrupt) {
-                throw e;
-            }
-            var ranges = RestorableRanges.of(head.get(), catalog, options.scope()).ranges().stream()
-                    .map(RestorableRanges.Range::toString)
-                    .toList();
-            throw new BackupException(
-                    Instant.ofEpochMilli(untilMillis) + " cannot be restored. The continuous backup has "
-                            + (ranges.isEmpty() ? "no time yet" : String.join(", and ", ranges))
-                            + ". Of the numbered backups, " + e.getMessage(),
-                    e);
-        }
-        return restore(manifest, 0, plans, clusterData(manifest, Optional.empty()));
     }
 
     private ClusterData clusterData(Manifest manifest, Optional<ClusterData> logged) throws IOException {
@@ -284,6 +207,7 @@ public final class Restore {
     private Result restore(Manifest manifest, long logUntilMillis, List<Plan> plans, ClusterData clusterData)
             throws IOException {
         plans.forEach(this::checkTarget);
+        warnOfOmissions(manifest, plans);
         verify(plans);
         var clock = clusterClock();
         if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
@@ -342,78 +266,24 @@ public final class Restore {
         return restored;
     }
 
-    private Manifest manifest(Catalog catalog, BackupChain chain) {
-        if (options.untilMillis().isPresent() && !catalog.manifests().isEmpty()) {
-            return chain.until(untilMillis);
+    /** Says what a restore of all tables keeps, or cannot bring back. */
+    private void warnOfOmissions(Manifest backup, List<Plan> plans) {
+        if (options.scope().table().isPresent() || backup.scope().table().isPresent()) {
+            return;
         }
-        int number = options.number().orElse(catalog.newest());
-        return catalog.manifest(number)
-                .orElseThrow(() -> new BackupException(
-                        "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
-                                + repository.location() + "'"));
-    }
-
-    /**
-     * Rejects a backup that was chosen automatically, covers less than was asked for, and is mixed with backups of
-     * other scopes. For example, the backup of one table must not be taken for a backup of the cluster only because it
-     * is the newest.
-     */
-    private void rejectIfPartial(Manifest manifest, Catalog catalog) {
-        Scope scope = manifest.scope();
-        if (options.number().isEmpty()
-                && !scope.covers(options.scope())
-                && catalog.manifests().stream().anyMatch(other -> !other.scope().equals(scope))) {
-            throw new BackupException("backup " + manifest.number() + " has "
-                    + scope.table().map(name -> "only the table '" + name + "'").orElse("no users and scripts")
-                    + ", unlike others in '" + repository.location()
-                    + "'; choose one from 'aitta backup list' with --until NUMBER");
+        if (backup.scope().tablesOnly() && !options.scope().tablesOnly()) {
+            warnings.add("no users and scripts are restored, because the backup was made with --tables-only");
         }
-    }
-
-    private List<Plan> plans(BackupChain chain, Manifest manifest) {
-        var tables = manifest.tables().stream()
-                .filter(table -> options.scope().includes(table.name()))
-                .toList();
-        if (tables.isEmpty()) {
-            throw new BackupException("backup " + manifest.number() + " holds " + noTable());
+        for (String table : target.tables()) {
+            if (plans.stream().noneMatch(plan -> plan.as().equals(table))) {
+                warnings.add("table '" + table + "' is kept as it is, because the restored state does not have it");
+            }
         }
-        var plans = new ArrayList<Plan>();
-        for (TableBackup table : tables) {
-            checkHasAllSlots(table);
-            var parts = table.files().stream()
-                    .map(file ->
-                            new Part(file.slots(), chain.until(manifest, table, file, untilMillis), Optional.empty()))
-                    .toList();
-            plans.add(plan(table, table.partitions(), parts));
-        }
-        return plans;
-    }
-
-    private String noTable() {
-        return options.scope().table().map(name -> "no table '" + name + "'").orElse("no table");
-    }
-
-    private Plan plan(BackupChain chain, Manifest base, StagedLog.StagedTable table) {
-        var parts = new ArrayList<Part>();
-        for (var staged : table.parts()) {
-            List<Link> links = staged.file()
-                    .map(file ->
-                            chain.of(new Link(base.directory(), table.inBackup().orElseThrow(), file)))
-                    .orElse(List.of());
-            staged.changes().parts().forEach(slots -> parts.add(new Part(slots, links, Optional.of(staged.changes()))));
-        }
-        return plan(table.definition(), table.partitions(), parts);
     }
 
     private Plan plan(TableBackup table, int partitions, List<Part> parts) {
         String as = options.as().orElse(table.name());
         return new Plan(table, partitions, as, target.table(as).isPresent(), parts);
-    }
-
-    private static void checkHasAllSlots(TableBackup table) {
-        if (!table.hasAllSlots()) {
-            throw new BackupException.Corrupt("the backup lacks some partitions of table '" + table.name() + "'");
-        }
     }
 
     /** Checks that no existing data would be lost. */
@@ -457,7 +327,7 @@ public final class Restore {
                 clock);
         begin(Phase.DRY_RUN, plans.stream().mapToLong(Plan::bytes).sum());
         for (Plan plan : plans) {
-            pump(plan, measuring, now -> {});
+            pump(rowsOf(plan), measuring, now -> {});
         }
         for (Plan plan : plans) {
             if (plan.exists()) {
@@ -517,11 +387,14 @@ public final class Restore {
             }
             var sink =
                     BackupRows.unlessExpired((key, row) -> target.write(plan.as(), row, key.expiresAtMillis()), clock);
-            totals = totals.plus(pump(plan, sink, now -> {
+            var rows = rowsOf(plan);
+            Totals written = pump(rows, sink, now -> {
                 ofTable = now;
                 advance(0);
-            }));
+            });
+            totals = totals.plus(written);
             ofTable = Totals.NONE;
+            checkWritten(plan.as(), rows.lastingKeys(), written.written());
         } finally {
             if (hasValueLimit(plan)) {
                 target.alter(plan.as(), plan.table());
@@ -530,10 +403,36 @@ public final class Restore {
     }
 
     /**
+     * Counts the keys of a table that was just written.
+     *
+     * @param lasting how many of the written keys cannot have expired
+     */
+    private void checkWritten(String table, long lasting, long written) {
+        long found = written == 0 ? 0 : target.countKeys(table, this::checkStopped);
+        if (found < lasting) {
+            throw new BackupException("table '" + table + "' has only " + found + " keys, although " + lasting
+                    + " that never expire were written. Stop the clients that write to it, and restore it again with"
+                    + " --overwrite");
+        } else if (found > written) {
+            warnings.add("table '" + table + "' has " + found + " keys, but only " + written
+                    + " were restored; a client has written to it meanwhile");
+        }
+    }
+
+    private BackupRows rowsOf(Plan plan) {
+        return new BackupRows(events -> {
+            for (Part part : plan.parts()) {
+                new ChangeReplay(repository.storage(), options.temporary(), part, this::advance).run(events);
+            }
+        });
+    }
+
+    /**
      * Sends all rows of a table to {@code sink}. Any failure aborts this, and it cannot be resumed: a table that has
      * only some of its keys must be restored again with {@code --overwrite}.
      */
-    private Totals pump(Plan plan, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow) throws IOException {
+    private Totals pump(BackupRows rows, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow)
+            throws IOException {
         var pump = new Pump<BackupRows.Key>(
                 sink,
                 new WriteWindow<>(Pump.MAX_ROWS, TRIES),
@@ -542,19 +441,7 @@ public final class Restore {
                     throw failure.cause().orElseThrow();
                 },
                 afterRow.andThen(now -> checkStopped()));
-        pump.run(new BackupRows(events -> {
-            for (Part part : plan.parts()) {
-                var replay = new ChangeReplay(
-                        repository.storage(),
-                        options.temporary(),
-                        part.slots(),
-                        part.links(),
-                        part.logged(),
-                        untilMillis,
-                        this::advance);
-                replay.run(events);
-            }
-        }));
+        pump.run(rows);
         return pump.totals();
     }
 

@@ -27,6 +27,7 @@ import io.aitta.transfer.Row;
 import io.aitta.transfer.RowWriter;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -39,7 +40,13 @@ public interface RestoreTarget {
     /** Returns the table; empty if it does not exist. */
     Optional<Table> table(String name);
 
+    /** The names of all tables, except those of the system. */
+    List<String> tables();
+
     boolean isEmpty(String table);
+
+    /** @param afterKey is called for each key, and may throw to abort */
+    long countKeys(String table, Runnable afterKey);
 
     /** The cluster time, which governs key expiry. The local clock may differ. */
     Instant now();
@@ -102,6 +109,30 @@ public interface RestoreTarget {
             return admin(deadline).listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
                     .filter(table -> table.getName().equals(name))
                     .findFirst();
+        }
+
+        @Override
+        public List<String> tables() {
+            return admin(deadline).listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
+                    .map(Table::getName)
+                    .filter(name -> !name.startsWith("_"))
+                    .toList();
+        }
+
+        @Override
+        public long countKeys(String table, Runnable afterKey) {
+            var scan = client.table(table)
+                    .withDeadline(LONG)
+                    .withConsistency(Consistency.STRONG)
+                    .scan(KeyRange.all(), ScanOptions.DEFAULT.keysOnly());
+            try (scan) {
+                long keys = 0;
+                for (; scan.hasNext(); scan.next()) {
+                    keys++;
+                    afterKey.run();
+                }
+                return keys;
+            }
         }
 
         @Override

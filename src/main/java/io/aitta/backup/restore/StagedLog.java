@@ -1,20 +1,25 @@
 package io.aitta.backup.restore;
 
-import static java.util.Objects.requireNonNull;
-
+import io.aitta.backup.BackupChain;
+import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
+import io.aitta.backup.BackupException.Forked;
 import io.aitta.backup.BackupLog;
 import io.aitta.backup.BackupLog.Head;
+import io.aitta.backup.ClockPeriod;
 import io.aitta.backup.ClusterData;
 import io.aitta.backup.LogBatch;
 import io.aitta.backup.LogBatch.Header;
 import io.aitta.backup.LogBatch.LoggedTable;
 import io.aitta.backup.LogBatch.Stream;
+import io.aitta.backup.LogChain;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.backup.restore.TimeCut.Window;
+import io.aitta.common.Fingerprint;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Event;
 import io.aitta.raft.Term;
@@ -25,6 +30,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,16 +39,18 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a {@link BackupLog} that a restore applies on top of a backup. The log is ordered by time, and a restore
+ * The part of a {@link BackupLog} that a restore applies on top of a backup. The log is ordered by batch, and a restore
  * works by partition. So the log is read once, and its changes are sorted into a temporary file for each file of the
  * backup. Not thread-safe.
  *
  * <p>A child's binlog continues the log indexes of its parent, so the indexes of a slot's changes increase across all
  * splits. The changes that a file of the backup lacks are therefore the changes in the file's slots with a higher index
- * than the file's last index. Whether the log has all of them is decided by indexes too, and not by any clock.
+ * than the file's last index. Whether the log has all of them is decided by indexes and batch numbers, and not by
+ * any clock. A clock only matters near the end of a restore to a point in time: see {@link TimeCut}.
  */
 final class StagedLog implements Closeable {
     /** Receives the number of batches that were read so far, and the number that may have to be read in total. */
@@ -56,7 +64,7 @@ final class StagedLog implements Closeable {
      *
      * @param file empty for a table that was created after the backup
      */
-    record Part(Optional<PartitionFile> file, ChangeSpool changes) {}
+    private record Part(Optional<PartitionFile> file, ChangeSpool changes) {}
 
     private record Id(String name, long epoch) {
         static Id of(TableBackup table) {
@@ -66,6 +74,7 @@ final class StagedLog implements Closeable {
 
     /** One table with its staged changes. A table that was dropped and created again counts as two tables. */
     final class StagedTable {
+        /** The table as it is in the backup; empty if the table was created after the backup. */
         private final Optional<TableBackup> inBackup;
 
         /** The table's parts, by their first slot. */
@@ -75,15 +84,27 @@ final class StagedLog implements Closeable {
         private int partitions;
 
         /**
-         * The {@code attachedIn} of the logged table when its positions were last compared with the backup. A different
-         * value means that the table was attached again after a gap, and must be compared again.
+         * The {@code attachedIn} of the logged table when its positions were compared with the backup. A different
+         * value means that the table was attached again after a gap.
          */
         private long attachedIn = NOT_COMPARED;
 
         /** Whether the log, up to the batch being read, has every change of the table that the backup lacks. */
         private boolean continuesBackup = true;
 
+        /** By partition, the position up to which the log has continued the backup. */
+        private Map<Integer, Position> positions = Map.of();
+
+        /** By partition, the files whose end the log has not reached yet. */
+        private final Map<Integer, ForkCheck> unreached = new HashMap<>();
+
+        private final Map<Integer, TimeCut> cuts = new HashMap<>();
+
+        /** The time before which the staged changes are complete, by the clock of the batch that has them. */
         private long completeUntil = backup.startedMillis();
+
+        /** Whether the changes are complete up to the wanted time. */
+        private boolean hasReachedTime;
 
         private StagedTable(TableBackup table) {
             this.inBackup = backup.table(table.name(), table.epoch());
@@ -108,23 +129,48 @@ final class StagedLog implements Closeable {
             return Math.max(1, partitions);
         }
 
-        /** The table as it is in the backup; empty if the table was created after the backup. */
-        Optional<TableBackup> inBackup() {
-            return inBackup;
-        }
-
-        List<Part> parts() {
-            return List.copyOf(parts.values());
+        /** The files and changes from which the table's rows follow. */
+        List<ChangeReplay.Part> parts(BackupChain chain) {
+            var replays = new ArrayList<ChangeReplay.Part>();
+            for (Part part : parts.values()) {
+                List<Link> links = part.file()
+                        .map(file -> chain.of(new Link(backup.directory(), inBackup.orElseThrow(), file)))
+                        .orElse(List.of());
+                for (SlotRange slots : part.changes().parts()) {
+                    replays.add(new ChangeReplay.Part(
+                            slots, links, Optional.of(part.changes()), ChangeReplay.Part.ALL_CHANGES));
+                }
+            }
+            return replays;
         }
 
         private boolean hasChanges() {
             return parts.values().stream().anyMatch(part -> part.changes().events() > 0);
         }
 
+        /** Whether the staged changes lead to the end of each file of a later backup of this table. */
+        boolean reaches(TableBackup later) {
+            return later.files().stream().allMatch(file -> hasReached(file.partition(), file.index()));
+        }
+
+        private boolean hasReached(int partition, long index) {
+            Position position = positions.get(partition);
+            return position != null && position.index() >= index;
+        }
+
         private void compareWith(LoggedTable logged) {
-            if (attachedIn != logged.attachedIn()) {
-                attachedIn = logged.attachedIn();
-                continuesBackup = !logged.positions().isEmpty() && startsWithinBackup(logged.positions());
+            if (attachedIn == logged.attachedIn()) {
+                return;
+            }
+            boolean isAfterGap = attachedIn != NOT_COMPARED && hasBegun;
+            attachedIn = logged.attachedIn();
+            continuesBackup = !isAfterGap && !logged.positions().isEmpty() && startsWithinBackup(logged.positions());
+            unreached.clear();
+            for (var file : inBackup.map(TableBackup::files).orElse(List.of())) {
+                Position start = logged.positions().get(file.partition());
+                unreached.put(
+                        file.partition(),
+                        new ForkCheck(file, start == null ? Fingerprint.UNKNOWN : start.fingerprint()));
             }
         }
 
@@ -139,22 +185,25 @@ final class StagedLog implements Closeable {
             }
             return inBackup.get().files().stream().allMatch(file -> {
                 Position start = positions.get(file.partition());
-                return start == null || start.index() <= file.index() && !isOfEarlierHistory(file.term(), start.term());
+                return start == null
+                        || !isOfEarlierHistory(file.term(), start.term())
+                                && (start.index() < file.index()
+                                        || start.index() == file.index()
+                                                && !Fingerprint.conflict(start.fingerprint(), file.fingerprint()));
             });
         }
 
-        private void add(Stream stream, List<Event> changes) {
+        private void add(Header header, Stream stream, List<Event> changes) {
+            Optional.ofNullable(unreached.get(stream.partition())).ifPresent(check -> check.see(changes));
             var byPart = new LinkedHashMap<ChangeSpool, List<Event>>();
             for (Event change : changes) {
-                if (change.getTimestampMillis() > untilMillis) {
-                    continue;
-                }
                 var slots = change.getKind() == Event.Kind.KIND_RANGE_DELETED
                         ? new SlotRange(change.getFirstSlot(), change.getLastSlot())
                         : SlotRange.ofKey(change.getKey().toByteArray());
                 for (Part part : parts.subMap(parts.floorKey(slots.first()), true, slots.last(), true)
                         .values()) {
-                    if (part.file().map(file -> lacks(file, change, stream)).orElse(true)) {
+                    if (part.file().map(file -> lacks(file, change, stream)).orElse(true)
+                            && isBeforeEnd(header, stream, change)) {
                         byPart.computeIfAbsent(part.changes(), spool -> new ArrayList<>())
                                 .add(change);
                     }
@@ -162,25 +211,81 @@ final class StagedLog implements Closeable {
             }
             byPart.forEach(ChangeSpool::append);
         }
+
+        private boolean isBeforeEnd(Header header, Stream stream, Event change) {
+            if (!(end instanceof LogEnd.AtTime time) || !time.period().hasBatch(header.sequence())) {
+                return true;
+            }
+            long from = previous == null || !time.period().hasBatch(previous.sequence())
+                    ? Long.MIN_VALUE
+                    : previous.completeUntil(stream.table());
+            // The table may have been behind since before the clock jumped.
+            boolean hasOneClock = previous != null
+                    && time.period().hasBatch(previous.sequence())
+                    && (from >= time.period().fromMillis() || time.period().firstBatch() == firstBatchOfLog);
+            var side = cuts.computeIfAbsent(stream.partition(), partition -> new TimeCut(time.millis()))
+                    .next(change, new Window(from, header.doneMillis(), hasOneClock));
+            if (side == TimeCut.Side.UNKNOWN) {
+                throw new BackupException("a wrong clock has dated changes of table '" + stream.table() + "' near "
+                        + Instant.ofEpochMilli(time.millis()) + ", so it is unknown which of them came before. Give "
+                        + untilOption(intactBatch) + " to leave out batch " + header.sequence() + ", read at "
+                        + Instant.ofEpochMilli(header.readMillis()) + ", or --until batch:" + header.sequence()
+                        + " to include it");
+            }
+            return side == TimeCut.Side.BEFORE;
+        }
+
+        /** Notes how far the batch that was just staged has brought this table. */
+        private void advance(Header header, LoggedTable logged) {
+            positions = logged.positions();
+            completeUntil = header.completeUntil(logged.name());
+            hasReachedTime |= end instanceof LogEnd.AtTime time
+                    && time.period().hasBatch(header.sequence())
+                    && completeUntil >= time.millis();
+            // The batch that follows the backup's end may have been read before that end.
+            boolean mustHaveReachedAll = !header.behind().containsKey(logged.name())
+                    && backup.log()
+                            .filter(span -> header.sequence() > span.end().batch() + 1)
+                            .isPresent();
+            unreached.entrySet().removeIf(entry -> {
+                boolean isReached = hasReached(entry.getKey(), entry.getValue().index());
+                if (isReached ? entry.getValue().hasForked() : mustHaveReachedAll) {
+                    throw new Forked("backup " + backup.number() + " has writes to table '" + logged.name()
+                            + "' that the cluster has lost afterwards, so the log does not continue it");
+                }
+                return isReached;
+            });
+        }
     }
 
     private static final long NOT_COMPARED = -1;
 
     private final Manifest backup;
     private final Scope scope;
-    private final long untilMillis;
+    private final LogEnd end;
     private final Path temporary;
     private final Map<Id, StagedTable> all = new HashMap<>();
 
     /** The tables that existed at the restored time, by name. */
     private final Map<String, StagedTable> selected = new TreeMap<>();
 
-    /** The tables of the batch being read, by name. Null until a batch has listed them, and after a corrupt one. */
-    private @Nullable Map<String, LoggedTable> current;
+    /** The tables of the last batch that was taken, by name. */
+    private Map<String, LoggedTable> current = Map.of();
+
+    /** The header of the batch before the one that is being read; null at first. */
+    private @Nullable Header previous;
+
+    private long firstBatchOfLog;
+
+    /** Whether the reading has passed the batch after which the backup began. */
+    private boolean hasBegun;
+
+    /** The newest batch after the backup's end up to which no table lacks changes; 0 if there is none. */
+    private long intactBatch;
 
     private Optional<ClusterData> clusterData = Optional.empty();
 
-    /** The error of the first log file that could not be read; null if there is none. */
+    /** The error of the last log file that could not be read; null if there is none. */
     private @Nullable Corrupt corrupt;
 
     /** The directory for the temporary files; null until a file is needed. */
@@ -189,14 +294,13 @@ final class StagedLog implements Closeable {
     private int files;
 
     /**
-     * @param backup must have all slots of its tables, and no write after {@code untilMillis}
+     * @param backup must have all slots of its tables, and no write after {@code end}
      * @param scope the tables to restore
-     * @param untilMillis later changes are left out; {@link Long#MAX_VALUE} to take all that the log has
      */
-    StagedLog(Manifest backup, Scope scope, long untilMillis, Path temporary) {
+    StagedLog(Manifest backup, Scope scope, LogEnd end, Path temporary) {
         this.backup = backup;
         this.scope = scope;
-        this.untilMillis = untilMillis;
+        this.end = end;
         this.temporary = temporary;
         for (TableBackup table : backup.tables()) {
             if (scope.includes(table.name())) {
@@ -223,119 +327,219 @@ final class StagedLog implements Closeable {
     }
 
     /**
-     * Reads and verifies the log from the start of the backup to the restored time.
+     * Reads and verifies the log from the start of the backup to the end, or until it is broken.
      *
-     * @param warnings receives a message for each table that cannot be restored up to that time, if this is not an
-     *     error
-     * @throws BackupException if the log lacks changes that are needed
+     * @param isEnough is asked after each batch whether to stop early
+     * @throws Forked if the log is of a later history than the backup
+     * @throws BackupException if the clocks do not tell where the wanted time is
      */
-    void read(BackupLog log, Head head, Progress progress, Consumer<String> warnings) throws IOException {
-        long first = head.startOf(backup.startedMillis());
+    void read(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
+        long first = head.startOf(backup);
+        firstBatchOfLog = head.listing().first();
+        if (end.lastBatch() <= startBatch()) {
+            return;
+        }
         try (var reader = log.read(head.listing(), first)) {
             for (var batch = next(reader); batch != null; batch = next(reader)) {
-                take(batch);
-                progress.update(
-                        batch.header().sequence() - first, head.listing().last() - first);
-                // Read beyond the restored time: an earlier write may have been committed later, or be dated by another
-                // node's clock.
-                if (batch.header().completeUntil(scope) - BackupLog.CLOCK_SKEW_MILLIS >= untilMillis) {
-                    break;
+                Header header = batch.header();
+                if (header.sequence() > end.lastBatch() || !take(batch, reader.chain())) {
+                    return;
+                }
+                previous = header;
+                progress.update(header.sequence() - first, end.lastBatch() - first);
+                if (header.sequence() == end.lastBatch() || isFarBeyondTime(header) || isEnough.test(header)) {
+                    return;
                 }
             }
         }
-        for (StagedTable table : List.copyOf(selected.values())) {
-            check(table, warnings);
-        }
+    }
+
+    /** The last batch whose changes the backup is known to have; 0 for a backup of release 0.2.0. */
+    private long startBatch() {
+        return backup.log().map(span -> span.start().batch()).orElse(0L);
+    }
+
+    /** A later batch may still have a change from before the wanted time, if another node's clock has dated it. */
+    private boolean isFarBeyondTime(Header header) {
+        return end instanceof LogEnd.AtTime time
+                && time.period().hasBatch(header.sequence())
+                && header.completeUntil(scope) - ClockPeriod.TOLERANCE_MILLIS >= time.millis();
     }
 
     /**
-     * Returns the next batch that can be read; null at the end. A corrupt file is skipped, and reported later only if
-     * its changes are needed: the backup may have them, or they may be after the restored time.
+     * Returns the next batch; null at the end of the log, or where it is broken. A corrupt file from before the backup
+     * is skipped, because a later batch may still connect the log to the backup.
      */
     private @Nullable LogBatch next(BackupLog.Reader reader) throws IOException {
         while (true) {
             try {
                 return reader.next();
             } catch (Corrupt found) {
-                corrupt = corrupt == null ? found : corrupt;
-                current = null;
-                for (StagedTable table : all.values()) {
-                    table.attachedIn = NOT_COMPARED;
-                    table.continuesBackup = false;
+                corrupt = found;
+                disconnect();
+                if (hasBegun) {
+                    return null;
                 }
             }
         }
     }
 
-    private void take(LogBatch batch) throws IOException {
-        Header header = batch.header();
-        header.tables().ifPresent(this::follow);
-        if (current == null) {
-            return;
+    private void disconnect() {
+        for (StagedTable table : all.values()) {
+            table.attachedIn = NOT_COMPARED;
+            table.continuesBackup = false;
         }
-        Map<String, LoggedTable> followed = current;
+    }
+
+    /** Returns false, and takes nothing, if the batch follows a gap of all tables. */
+    private boolean take(LogBatch batch, LogChain chain) throws IOException {
+        Header header = batch.header();
+        if (header.sequence() <= startBatch()) {
+            if (header.sequence() == startBatch()) {
+                follow(chain.tables().values());
+                hasBegun = true;
+            }
+            return true;
+        }
+        hasBegun |= isAfterBackup(header) || backup.log().isPresent();
+        if (hasBegun && header.endsGapOfAllTables()) {
+            disconnect();
+            return false;
+        }
+        checkClock(header);
+        header.tables().ifPresent(this::follow);
+        current = new HashMap<>(chain.tables());
+        current.keySet().removeIf(name -> !scope.includes(name));
         batch.forEach(scope, (stream, changes) -> {
-            LoggedTable logged = requireNonNull(followed.get(stream.table()));
-            StagedTable table = staged(logged.definition());
-            if (table.continuesBackup) {
-                table.add(stream, changes);
+            LoggedTable logged = current.get(stream.table());
+            if (logged != null && staged(logged.definition()).continuesBackup) {
+                staged(logged.definition()).add(header, stream, changes);
             }
         });
-        boolean isAfterBackup = header.readMillis() > backup.startedMillis();
-        boolean isBeforeEnd = header.readMillis() <= untilMillis;
-        if (isAfterBackup && isBeforeEnd) {
+        for (LoggedTable logged : current.values()) {
+            StagedTable table = staged(logged.definition());
+            if (table.continuesBackup) {
+                table.advance(header, logged);
+            }
+        }
+        // After a corrupt file, the tables are unknown until a batch lists them.
+        if (isAfterBackup(header) && chain.knowsTables()) {
+            select(header);
+        }
+        if (header.isAfter(backup) && selected.values().stream().allMatch(table -> table.continuesBackup)) {
+            intactBatch = header.sequence();
+        }
+        return true;
+    }
+
+    /** Whether a batch's tables, users and scripts are at least as new as those of the backup. */
+    private boolean isAfterBackup(Header header) {
+        return backup.log()
+                .map(span -> header.topologyEpoch() >= span.topologyEpoch()
+                        || header.sequence() > span.end().batch() + 1)
+                .orElseGet(() -> hasBegun || header.readMillis() > backup.startedMillis() || hasRunBackward(header));
+    }
+
+    private boolean hasRunBackward(Header header) {
+        return previous != null && header.readMillis() < previous.readMillis() - ClockPeriod.TOLERANCE_MILLIS;
+    }
+
+    /** Release 0.2.0 has not recorded the jumps of the clock, so its batches may not fit their period. */
+    private void checkClock(Header header) {
+        if (end instanceof LogEnd.AtTime time
+                && time.period().hasBatch(header.sequence())
+                && (header.readMillis() > time.period().toMillis() + ClockPeriod.TOLERANCE_MILLIS
+                        || header.sequence() > time.period().firstBatch() && hasRunBackward(header))) {
+            throw new BackupException("the cluster's clock has jumped to " + Instant.ofEpochMilli(header.readMillis())
+                    + " in batch " + header.sequence() + ", so the log cannot be restored by time from there on. Give "
+                    + untilOption(intactBatch) + " for the state before, or no --until for the newest state");
+        }
+    }
+
+    private void select(Header header) {
+        boolean isBeforeEnd = !(end instanceof LogEnd.AtTime time)
+                || !time.period().hasBatch(header.sequence())
+                || header.readMillis() <= time.millis();
+        if (isBeforeEnd) {
             selected.keySet().retainAll(current.keySet());
             clusterData = header.clusterData().or(() -> clusterData);
         }
         for (LoggedTable logged : current.values()) {
             StagedTable table = staged(logged.definition());
-            if (table.continuesBackup) {
-                table.completeUntil = Math.max(table.completeUntil, header.completeUntil(logged.name()));
-            }
-            if (isAfterBackup && isBeforeEnd) {
+            if (isBeforeEnd) {
                 table.definition = logged.definition();
             }
             // A table that is first seen after the restored time existed then if it has earlier changes.
-            if (isAfterBackup && (isBeforeEnd || selected.get(logged.name()) != table && table.hasChanges())) {
+            if (isBeforeEnd || selected.get(logged.name()) != table && table.hasChanges()) {
                 table.partitions = Math.max(table.partitions, logged.positions().size());
                 selected.put(logged.name(), table);
             }
         }
     }
 
-    private void follow(List<LoggedTable> tables) {
-        current = new HashMap<>();
+    private void follow(Collection<LoggedTable> tables) {
         for (LoggedTable logged : tables) {
             if (scope.includes(logged.name())) {
-                current.put(logged.name(), logged);
                 staged(logged.definition()).compareWith(logged);
             }
         }
     }
 
-    private void check(StagedTable table, Consumer<String> warnings) {
+    /** The option that restores the state after a batch, or that of the backup alone if {@code batch} is 0. */
+    private String untilOption(long batch) {
+        return "--until " + (batch == 0 ? backup.number() : "batch:" + batch);
+    }
+
+    /**
+     * Checks that the log that was read has all changes up to the end.
+     *
+     * @param warnings receives a message for each table whose newest changes the log never had
+     * @throws BackupException if the log lacks changes in between
+     */
+    void checkComplete(Consumer<String> warnings) {
+        for (StagedTable table : selected.values()) {
+            if (!table.hasReachedTime) {
+                checkComplete(table, warnings);
+            }
+        }
+        boolean isCutShort = end instanceof LogEnd.AtBatch
+                && end.lastBatch() > startBatch()
+                && (previous == null || previous.sequence() < end.lastBatch());
+        if (isCutShort) {
+            throw incomplete("the log ends early");
+        }
+    }
+
+    private void checkComplete(StagedTable table, Consumer<String> warnings) {
         String name = table.definition.name();
-        boolean takesAll = untilMillis == Long.MAX_VALUE;
-        if (takesAll ? table.continuesBackup : table.completeUntil >= untilMillis) {
-            return;
-        }
-        Instant end = Instant.ofEpochMilli(table.completeUntil);
-        String lacking = "the log has the changes of table '" + name + "' only until " + end;
-        if (corrupt != null && !table.continuesBackup) {
-            throw new Corrupt(corrupt.getMessage() + ", so " + lacking + "; --until with that time, or with the number"
-                    + " of a backup, restores an earlier state");
-        }
-        LoggedTable last = current == null ? null : current.get(name);
-        if (table.continuesBackup && (last == null || staged(last.definition()) != table)) {
+        String lacking = "the log has the changes of table '" + name + "' only until "
+                + Instant.ofEpochMilli(table.completeUntil);
+        LoggedTable last = current.get(name);
+        if (!table.continuesBackup) {
+            throw incomplete(lacking);
+        } else if (end instanceof LogEnd.AtBatch) {
+            if (last != null && previous != null && previous.behind().containsKey(name)) {
+                warnings.accept(lacking + ", because the backup could not read the later ones");
+            }
+        } else if (last == null || staged(last.definition()) != table) {
             warnings.accept(lacking + ", because the table was dropped before the next batch");
-        } else if (!takesAll) {
-            throw new BackupException(lacking + "; 'aitta backup show' tells which times can be restored");
-        } else if (table.inBackup.isEmpty() && !table.hasChanges()) {
-            selected.remove(name);
-            warnings.accept("table '" + name + "' is not restored: no backup has it, and the log lacks its changes");
         } else {
-            warnings.accept(lacking + ", because a gap follows and the next full backup is not complete");
+            throw new BackupException(lacking + "; 'aitta backup show' tells which times can be restored");
         }
+    }
+
+    private BackupException incomplete(String lacking) {
+        String advice = "; " + untilOption(intactBatch) + " restores the state before";
+        if (corrupt != null) {
+            return new Corrupt(corrupt.getMessage() + ", so " + lacking + advice);
+        }
+        return new BackupException(lacking + ", because a gap follows that no full backup has closed" + advice
+                + ", and --table takes a table that has no gap");
+    }
+
+    /** The table with this name and creation epoch; empty if neither the backup nor the log has it. */
+    Optional<StagedTable> table(TableBackup like) {
+        return Optional.ofNullable(all.get(Id.of(like)));
     }
 
     /** The tables to restore, by name. */
@@ -350,11 +554,16 @@ final class StagedLog implements Closeable {
         return clusterData;
     }
 
-    /** The time before which all writes to the {@link #tables} are restored. */
+    /** The time before which all writes to the {@link #tables} are restored; 0 if no batch was applied. */
     long completeUntil() {
+        if (previous == null || previous.sequence() <= startBatch()) {
+            return 0;
+        }
+        long wanted = end instanceof LogEnd.AtTime time ? time.millis() : Long.MAX_VALUE;
         return selected.values().stream()
+                .filter(table -> !table.hasReachedTime)
                 .mapToLong(table -> table.completeUntil)
-                .reduce(untilMillis, Math::min);
+                .reduce(wanted, Math::min);
     }
 
     private Path newFile() {

@@ -1,7 +1,8 @@
 /**
- * Restores tables from a backup. Start with {@link io.aitta.backup.restore.Restore}, which chooses the backup, verifies
- * it, and writes its rows to a {@code RestoreTarget}. {@code ChangeReplay} computes a partition's rows from a full
- * backup and the later changes. For a restore to a point in time, {@code StagedLog} first sorts the log of a continuous
- * backup by partition.
+ * Restores tables from a backup. Start with {@link io.aitta.backup.restore.Restore}, which verifies the files that
+ * {@code RestorePlanner} has chosen, and writes their rows to a {@code RestoreTarget}. {@code ChangeReplay} computes a
+ * partition's rows from a full backup and the later changes. {@code StagedLog} first sorts the log of a continuous
+ * backup by partition. {@link io.aitta.backup.restore.RestoreDrill} does the same without a cluster, and compares the
+ * result with a later full backup.
  */
 package io.aitta.backup.restore;

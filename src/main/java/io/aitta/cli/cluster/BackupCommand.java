@@ -13,6 +13,8 @@ import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.Retention;
+import io.aitta.backup.restore.Restore;
+import io.aitta.backup.restore.RestoreDrill;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
@@ -36,6 +38,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -298,13 +301,25 @@ final class BackupCommand extends CommandGroup {
             name = "verify",
             description = {
                 "Reads all backups in a location and reports what is corrupt or missing.",
-                "It also reads the log of a continuous backup. The exit code is 3 if there is corruption. This needs no cluster.",
+                "It also reads the log of a continuous backup, and checks that each batch continues the one before. The exit "
+                        + "code is 3 if there is a problem. This needs no cluster.",
+                "--deep adds a restore drill: it replays the log on top of the previous backup, and compares each "
+                        + "partition with the newest full backup. The exit code is 1 if a table cannot be compared.",
                 S3_HELP
             },
             footerHeading =
-                    "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\"}; interrupted is true if there is an unfinished backup",
-            footer = "  aitta backup verify /backups/shop")
+                    "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\",\"drill\":{\"base\",\"full\",\"partitions\",\"keys\",\"problems\":[..],\"skipped\":[..]}}; interrupted is true if there is an unfinished backup",
+            footer = {"  aitta backup verify /backups/shop", "  aitta backup verify s3://backups/shop --deep"})
     static final class VerifyCommand extends BackupFilesCommand {
+        @Option(names = "--deep", description = "Also replay a continuous backup, and compare the result.")
+        private boolean deep;
+
+        @Option(
+                names = "--temp-dir",
+                paramLabel = "DIR",
+                description = "With --deep: where the changes are replayed, as in a restore (default: /tmp).")
+        private Path temporary = Restore.Options.DEFAULT.temporary();
+
         @Mixin
         private ProgressMixin progress;
 
@@ -314,6 +329,7 @@ final class BackupCommand extends CommandGroup {
             var report = new BackupVerifier(
                             backups, now -> progress.update(now.files(), now.bytes(), now.bytes(), now.totalBytes()))
                     .run();
+            var drill = deep ? drill(backups, report) : Optional.<RestoreDrill.Report>empty();
             progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
                 throw CommandException.badInput("no complete backup found in " + Text.quote(backups.location()));
@@ -322,14 +338,44 @@ final class BackupCommand extends CommandGroup {
                 warn("there is also an unfinished backup, which cannot be restored");
             }
             report.problems().forEach(this::warn);
+            drill.ifPresent(found -> found.problems().forEach(this::warn));
+            drill.ifPresent(found -> found.skipped().forEach(this::warn));
+            if (deep && drill.isEmpty()) {
+                warn("nothing is replayed, because that needs a continuous backup with two full backups. While it"
+                        + " runs, 'aitta backup create --full' adds one");
+            }
+            int problems = report.problems().size()
+                    + drill.map(found -> found.problems().size()).orElse(0);
             printResult(
                     Text.count(report.backups(), "backup") + ", " + Text.count(report.files(), "file") + ", "
                             + ByteSizes.approximate(report.bytes()) + ": "
-                            + (report.problems().isEmpty()
-                                    ? "no corruption found"
-                                    : Text.count(report.problems().size(), "problem")),
-                    () -> Json.of(report));
-            return report.problems().isEmpty() ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
+                            + (problems == 0 ? "no corruption found" : Text.count(problems, "problem"))
+                            + drill.map(VerifyCommand::describe).orElse(""),
+                    () -> {
+                        ObjectNode json = Json.of(report);
+                        drill.ifPresent(found -> json.set("drill", Json.of(found)));
+                        return json;
+                    });
+            if (problems > 0) {
+                return ExitStatus.REJECTED_OR_UNAVAILABLE;
+            }
+            boolean isComplete = drill.map(found -> found.skipped().isEmpty()).orElse(!deep);
+            return isComplete ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+        }
+
+        private Optional<RestoreDrill.Report> drill(BackupRepository backups, BackupVerifier.Report verified)
+                throws IOException {
+            var replayed = new AtomicLong();
+            return new RestoreDrill(backups, temporary, bytes -> {
+                        long done = replayed.addAndGet(bytes);
+                        progress.update(done, Math.max(done, verified.bytes()), () -> "replaying the log");
+                    })
+                    .run();
+        }
+
+        private static String describe(RestoreDrill.Report drill) {
+            return "; compared backup " + drill.base() + " and the log with backup " + drill.full() + " in "
+                    + Text.count(drill.partitions(), "partition") + ", " + drill.keys() + " keys";
         }
     }
 
@@ -422,7 +468,7 @@ final class BackupCommand extends CommandGroup {
                     .put("replicas", table.replicas())
                     .put("events", table.events())
                     .put("bytes", table.bytes());
-            json.set("files", Json.array(table.files(), file -> Json.of(file).without("term")));
+            json.set("files", Json.array(table.files(), file -> Json.of(file).without(List.of("term", "fingerprint"))));
             return json;
         }
     }

@@ -16,13 +16,13 @@ import picocli.CommandLine.Command;
         description = {
             "Shows the times to which a continuous backup can restore.",
             "'restore --until' accepts any time in these ranges. There are several if changes were lost before they "
-                    + "were shipped. With --table, only that table counts. The exit code is 1 if no time can be "
+                    + "were shipped, or if the clock jumped. With --table, only that table counts. The exit code is 1 if no time can be "
                     + "restored. This needs no cluster, and does not verify the files.",
             BackupCommand.S3_HELP
         },
         footerHeading =
                 """
-        JSON: {"ranges":[{"from_millis","to_millis"}],"last_batch_millis","behind":{TABLE:MILLIS},"awaits_full_backup"}
+        JSON: {"ranges":[{"from_millis","to_millis","batch"}],"last_batch_millis","behind":{TABLE:MILLIS},"awaits_full_backup"}
         """,
         footer = {"  aitta backup show s3://backups/shop", "  aitta backup show /backups/shop --table users"})
 final class BackupShowCommand extends BackupCommand.BackupFilesCommand {

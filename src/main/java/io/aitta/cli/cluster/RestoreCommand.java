@@ -21,6 +21,7 @@ import java.time.format.DateTimeParseException;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -37,7 +38,8 @@ import picocli.CommandLine.Parameters;
                     + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
             "Users are restored only into another cluster, and never replace a user of the same name.",
             "All files are verified first. If one is corrupt, nothing is written. Before --overwrite deletes anything, "
-                    + "a dry run computes all keys and checks that the cluster accepts their sizes.",
+                    + "a dry run computes all keys and checks that the cluster accepts their sizes. If the log of a "
+                    + "continuous backup lacks changes that are needed, the command fails, and names a state that can be restored.",
             BackupCommand.S3_HELP
         },
         footerHeading =
@@ -53,6 +55,9 @@ import picocli.CommandLine.Parameters;
             "  aitta restore /backups/shop --table users --overwrite"
         })
 final class RestoreCommand extends AdminCliCommand {
+    /** A value of --until that names a batch, alone or after a time. */
+    private static final Pattern WITH_BATCH = Pattern.compile("(?:batch:|(.+)@)(\\d{1,12})");
+
     @Parameters(paramLabel = "LOCATION", description = BackupCommand.LOCATION)
     private String location;
 
@@ -64,7 +69,9 @@ final class RestoreCommand extends AdminCliCommand {
             paramLabel = "TIME|NUMBER",
             description = "The state to restore: a time, such as 2026-11-20T10:15:00Z, if the backups have the changes "
                     + "until then, which 'backup show' tells for a continuous backup; or the number of a backup "
-                    + "(default: the newest backup, with all changes that a continuous backup has shipped since).")
+                    + "(default: the newest backup, with all changes that a continuous backup has shipped since). "
+                    + "If a time is ambiguous or the log has a gap, the error names values of the forms TIME@N and "
+                    + "batch:N.")
     private @Nullable String until;
 
     @Option(
@@ -98,11 +105,15 @@ final class RestoreCommand extends AdminCliCommand {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
         }
         boolean isNumber = until != null && until.matches("\\d{1,6}");
+        var withBatch = WITH_BATCH.matcher(until == null ? "" : until);
+        boolean hasBatch = withBatch.matches();
+        String time = hasBatch ? withBatch.group(1) : until;
         var options = new Restore.Options(
                 new Manifest.Scope(tableOption(), tablesOnly),
                 Optional.ofNullable(as),
                 isNumber ? OptionalInt.of(Integer.parseInt(until)) : OptionalInt.empty(),
-                until == null || isNumber ? OptionalLong.empty() : OptionalLong.of(millis(until)),
+                time == null || isNumber ? OptionalLong.empty() : OptionalLong.of(millis(time)),
+                hasBatch ? OptionalLong.of(Long.parseLong(withBatch.group(2))) : OptionalLong.empty(),
                 partitions == null ? OptionalInt.empty() : OptionalInt.of(partitions),
                 overwrite,
                 temporary);

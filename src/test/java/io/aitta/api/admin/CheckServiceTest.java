@@ -248,6 +248,12 @@ class CheckServiceTest {
         assertThat(onlyFinding().getMessage()).startsWith("the continuous backup in s3://b/x has recorded no progress");
     }
 
+    @Test
+    void aBackupFromTheFutureIsMentioned() {
+        recordBackupOfHoursAgo(-200);
+        assertThat(onlyFinding().getMessage()).contains("minutes into the future, so its age is unknown");
+    }
+
     private void recordBackupOfHoursAgo(int hours) {
         var backup = RecordBackupRequest.newBuilder()
                 .setLocation("s3://b/x")

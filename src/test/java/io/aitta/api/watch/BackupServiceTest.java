@@ -83,7 +83,8 @@ class BackupServiceTest {
         assertThat(records.get(0).getBegin().getTableEpoch()).isEqualTo(1);
         var end = records.get(records.size() - 1);
         assertThat(end.hasEnd()).isTrue();
-        assertThat(end.getEnd().getPosition()).isEqualTo(position(7, 2));
+        assertThat(end.getEnd().getPosition().toBuilder().clearFingerprint().build())
+                .isEqualTo(position(7, 2));
         assertThat(end.getEnd().getTimestampMillis()).isEqualTo(1_000);
         assertThat(end.getEnd().getEvents()).isEqualTo(events(records).size());
         Eventually.holds(() ->
@@ -209,7 +210,9 @@ class BackupServiceTest {
             assertThat(records).hasSize(2);
         }
         assertThat(scans.asked).isEmpty();
-        assertThat(scans.changesAsked).isEqualTo(2);
+        assertThat(scans.changesAsked)
+                .as("one page for each read, and three to find the newest change for its fingerprint")
+                .isEqualTo(8);
     }
 
     @Test
@@ -274,6 +277,25 @@ class BackupServiceTest {
                         .getWhole())
                 .as("of before a recovery by force")
                 .isTrue();
+    }
+
+    @Test
+    void aPositionWithTheSameIndexAndTermAfterAnotherChangeIsAFork() {
+        change(1, 5);
+        var full = read(Optional.empty());
+        var position = Optional.of(full.get(full.size() - 1).getEnd().getPosition());
+        assertThat(isWhole(read(position))).isFalse();
+
+        scans.changed.put(
+                5L, scans.changed.get(5L).toBuilder().setTimestampMillis(2_000).build());
+        var begin = read(position).get(0).getBegin();
+        assertThat(begin.getWhole()).isTrue();
+        assertThat(begin.getForked()).isTrue();
+
+        scans.changesAfter = 5;
+        assertThat(isWhole(read(position)))
+                .as("the binlog no longer has the change, so the position is believed")
+                .isFalse();
     }
 
     @Test

@@ -67,6 +67,7 @@ class RestoreChecksTest extends BackupFixture {
                 Optional.empty(),
                 OptionalInt.empty(),
                 OptionalLong.empty(),
+                OptionalLong.empty(),
                 OptionalInt.empty(),
                 true,
                 temporaryDirectory);

@@ -1,0 +1,24 @@
+package io.aitta.api.watch;
+
+import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ReadPartitionRequest;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Lets the simulators of other packages serve a backup with the node's real reader. */
+public final class PartitionReads {
+    private PartitionReads() {}
+
+    /** @param partitions must respond at once */
+    public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
+        var reader = new PartitionReader(partitions, id, request, 0);
+        var records = new ArrayList<BackupRecord>();
+        do {
+            records.add(reader.next().toCompletableFuture().join().orElseThrow());
+        } while (!records.get(records.size() - 1).hasEnd());
+        reader.close();
+        return records;
+    }
+}

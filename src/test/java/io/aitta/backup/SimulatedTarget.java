@@ -1,0 +1,95 @@
+package io.aitta.backup;
+
+import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.backup.restore.RestoreTarget;
+import io.aitta.proto.v1.StoredScript;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.User;
+import io.aitta.transfer.Row;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** A cluster in memory, into which strings are restored. */
+final class SimulatedTarget implements RestoreTarget {
+    /** By table, all keys with their values. */
+    final Map<String, Map<String, String>> content = new TreeMap<>();
+
+    /** Whether the next write is acknowledged, but lost. */
+    boolean losesWrite;
+
+    @Override
+    public Optional<Table> table(String name) {
+        return Optional.of(Table.newBuilder().setName(name).setReplicas(1).build())
+                .filter(table -> content.containsKey(name));
+    }
+
+    @Override
+    public List<String> tables() {
+        return List.copyOf(content.keySet());
+    }
+
+    @Override
+    public boolean isEmpty(String table) {
+        return content.get(table).isEmpty();
+    }
+
+    @Override
+    public long countKeys(String table, Runnable afterKey) {
+        return content.get(table).size();
+    }
+
+    @Override
+    public Instant now() {
+        return Instant.EPOCH;
+    }
+
+    @Override
+    public int nodes() {
+        return 1;
+    }
+
+    @Override
+    public void create(String name, TableBackup like, int partitions, int replicas) {
+        content.put(name, new TreeMap<>());
+    }
+
+    @Override
+    public void alter(String name, TableBackup like) {}
+
+    @Override
+    public void checkWrite(String table, int keyBytes, int valueBytes) {}
+
+    @Override
+    public void flush(String table) {
+        content.get(table).clear();
+    }
+
+    @Override
+    public CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis) {
+        if (!losesWrite) {
+            content.get(table).put(row.key().toStringUtf8(), row.value().toStringUtf8());
+        }
+        losesWrite = false;
+        return CompletableFuture.completedStage(true);
+    }
+
+    @Override
+    public void setLearners(String table, String zone, int count) {}
+
+    @Override
+    public void storeScript(StoredScript script) {}
+
+    @Override
+    public boolean isOrWas(String clusterId) {
+        return false;
+    }
+
+    @Override
+    public void createUser(User user) {}
+}

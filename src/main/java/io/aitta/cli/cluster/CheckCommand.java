@@ -54,6 +54,12 @@ import picocli.CommandLine.Option;
         })
 @JsonResponse(CheckClusterResponse.class)
 final class CheckCommand extends CliCommand {
+    /**
+     * A sound replica can miss the marker of a comparison: its node gets the request late, or the replica installs a
+     * snapshot. In a healthy cluster, nothing else keeps a replica from being compared, so a new comparison helps.
+     */
+    private static final int ATTEMPTS_IF_HEALTHY = 3;
+
     @Option(names = "--deep", description = "Also compare the data of all replicas.")
     private boolean deep;
 
@@ -76,7 +82,7 @@ final class CheckCommand extends CliCommand {
             printText(text(check));
             io().out().flush();
         }
-        List<Comparison> compared = compareAll();
+        List<Comparison> compared = compareAll(isHealthy ? ATTEMPTS_IF_HEALTHY : 1);
         print(() -> deepText(compared), () -> Json.of(check).set("deep", deepJson(compared)));
         return isHealthy && compared.stream().allMatch(Comparison::isEqual) ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
     }
@@ -92,7 +98,7 @@ final class CheckCommand extends CliCommand {
         }
     }
 
-    private List<Comparison> compareAll() {
+    private List<Comparison> compareAll(int attempts) {
         List<Table> tables = admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
                 .filter(table -> tableOption().isEmpty() || tableOption().get().equals(table.getName()))
                 .toList();
@@ -104,11 +110,19 @@ final class CheckCommand extends CliCommand {
         var compared = new ArrayList<Comparison>(all);
         for (Table table : tables) {
             for (int partition = 0; partition < table.getPartitions(); partition++) {
-                compared.add(new Comparison(table.getName(), partition, compare(table.getName(), partition)));
+                var response = compare(table.getName(), partition);
+                for (int attempt = 1; attempt < attempts && isIncomplete(response); attempt++) {
+                    response = compare(table.getName(), partition);
+                }
+                compared.add(new Comparison(table.getName(), partition, response));
                 progress.update(compared.size(), all, () -> compared.size() + " of " + all + " partitions compared");
             }
         }
         return compared;
+    }
+
+    private static boolean isIncomplete(CompareReplicasResponse response) {
+        return response.getResult() == ComparisonResult.COMPARISON_RESULT_NOT_COMPARED;
     }
 
     /**

@@ -157,6 +157,33 @@ class CheckCommandTest extends SingleNodeFixture {
         assertThat(shell.run("-t", "nosuch", "check", "--deep").status()).isEqualTo(1);
     }
 
+    @Test
+    void aComparisonThatAReplicaHasMissedIsRepeatedIfTheClusterIsHealthy() {
+        var missed = CompareReplicasResponse.newBuilder()
+                .setResult(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED)
+                .addReplicas(replica("n1", ComparisonResult.COMPARISON_RESULT_NOT_COMPARED, "it has missed the marker"))
+                .build();
+        proxy.stub(
+                ListTablesRequest.class,
+                ListTablesResponse.newBuilder()
+                        .addTables(Table.newBuilder().setName("users").setPartitions(1))
+                        .build());
+        proxy.stub(CheckClusterRequest.class, HEALTHY);
+        proxy.stub(CompareReplicasRequest.class, missed, compared(0));
+        assertThat(shell.run("check", "--deep").status()).isZero();
+
+        proxy.stub(CompareReplicasRequest.class, missed, missed, missed, compared(0));
+        assertThat(shell.run("check", "--deep").out()).contains("0 equal, 0 different, 1 not compared");
+
+        proxy.stub(
+                CheckClusterRequest.class,
+                HEALTHY.toBuilder()
+                        .setVerdict(CheckVerdict.CHECK_VERDICT_DEGRADED)
+                        .build());
+        proxy.stub(CompareReplicasRequest.class, missed, compared(0));
+        assertThat(shell.run("check", "--deep").out()).contains("0 equal, 0 different, 1 not compared");
+    }
+
     /** The client gives a node half of the time that is left, so the exact deadline of a try says little. */
     @Test
     void thePromptsTimeoutHoldsForComparisonsToo() {

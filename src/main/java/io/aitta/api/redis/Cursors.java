@@ -28,7 +28,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>  number: 31 bits | hash of the node's id: 10 | restarts: 4 | bucket: 8</pre>
  *
- * If the key was evicted or the issuing node is lost, the scan restarts at the beginning of its bucket (SCAN) or hash
+ * <p>Scans that are abandoned after one page are common, and a fast scan issues thousands of cursors a second. Neither
+ * may evict the position of a slow scan. So the newest position of each scan that has asked for a second page is kept
+ * apart from the first pages and from the cursors that were used already, which only a retry needs.
+ *
+ * <p>If the key was evicted or the issuing node is lost, the scan restarts at the beginning of its bucket (SCAN) or hash
  * (HSCAN). It then returns duplicates, which Redis allows. Thread-safe.
  */
 public final class Cursors {
@@ -73,13 +77,36 @@ public final class Cursors {
 
     record Lookup(long cursor, ActorRef<Kept> replyTo) implements CborMessage {}
 
+    /** The newest positions, up to {@link #MAX_KEPT} and {@link #MAX_KEPT_BYTES}. */
+    private static final class Positions {
+        private final Map<Long, Kept> byCursor = new LinkedHashMap<>();
+        private long bytes;
+
+        /** Evicts the oldest positions beyond the limits. The newest one is always kept, however large it is. */
+        void add(long cursor, Kept kept) {
+            remove(cursor);
+            byCursor.put(cursor, kept);
+            bytes += kept.after().size();
+            while (byCursor.size() > MAX_KEPT || bytes > MAX_KEPT_BYTES && byCursor.size() > 1) {
+                remove(byCursor.keySet().iterator().next());
+            }
+        }
+
+        @Nullable
+        Kept remove(long cursor) {
+            var removed = byCursor.remove(cursor);
+            bytes -= removed == null ? 0 : removed.after().size();
+            return removed;
+        }
+    }
+
     private final NodeId self;
     private final Supplier<List<NodeId>> nodes;
     private final BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask;
 
     // Guarded by this.
-    private final Map<Long, Kept> kept = new LinkedHashMap<>();
-    private long keptBytes;
+    private final Positions inProgress = new Positions();
+    private final Positions firstOrUsed = new Positions();
 
     /**
      * The number in the last cursor that was issued. It starts at a random value, so that cursors from before a restart
@@ -105,35 +132,34 @@ public final class Cursors {
     /** The actor that responds to other nodes. It must run under the name {@link #ACTOR}. */
     public Behavior<?> lookups() {
         return Behaviors.<Lookup>receiveMessage(lookup -> {
-            lookup.replyTo.tell(keptFor(lookup.cursor));
+            lookup.replyTo.tell(use(lookup.cursor));
             return Behaviors.same();
         });
     }
 
-    /** Remembers a position, and returns its cursor. The cursor is 0 only for {@link Position#START}. */
-    public synchronized long keep(String scope, Position position) {
+    /**
+     * Remembers a position, and returns its cursor. The cursor is 0 only for {@link Position#START}.
+     *
+     * @param from where the page began
+     * @param position where the next page begins
+     */
+    public synchronized long keep(String scope, Position from, Position position) {
         long cursor = (long) position.restarts << RESTARTS_AT | position.bucket;
         if (position.after != null) {
             lastNumber = lastNumber % Integer.MAX_VALUE + 1;
             cursor |= lastNumber << NUMBER_AT | hashOf(self) << NODE_AT;
-            kept.put(cursor, new Kept(scope, position.after));
-            keptBytes += position.after.size();
-            forgetOldest();
+            (from.equals(Position.START) ? firstOrUsed : inProgress).add(cursor, new Kept(scope, position.after));
         }
         return cursor;
     }
 
-    /** Evicts the oldest positions beyond the limits. The newest one is always kept, however large it is. */
-    private void forgetOldest() {
-        var oldestFirst = kept.values().iterator();
-        while (kept.size() > MAX_KEPT || keptBytes > MAX_KEPT_BYTES && kept.size() > 1) {
-            keptBytes -= oldestFirst.next().after().size();
-            oldestFirst.remove();
+    /** Returns what is remembered for a cursor, which counts as used from now on. */
+    synchronized Kept use(long cursor) {
+        var kept = inProgress.remove(cursor);
+        if (kept != null) {
+            firstOrUsed.add(cursor, kept);
         }
-    }
-
-    synchronized Kept keptFor(long cursor) {
-        return kept.getOrDefault(cursor, Kept.NOTHING);
+        return firstOrUsed.byCursor.getOrDefault(cursor, Kept.NOTHING);
     }
 
     /**
@@ -159,7 +185,7 @@ public final class Cursors {
     }
 
     private CompletableFuture<Kept> lookUp(long cursor, List<NodeId> candidates) {
-        var result = CompletableFuture.completedFuture(keptFor(cursor));
+        var result = CompletableFuture.completedFuture(use(cursor));
         for (var node : candidates) {
             if (hashOf(node) == (cursor >>> NODE_AT & NODE_MASK) && !node.equals(self)) {
                 result = result.thenCompose(found -> found.equals(Kept.NOTHING)

@@ -25,7 +25,7 @@ class CursorsTest {
         // The last two names have the same hash.
         for (var issuer : List.of(cursors, start("n2"), start("an"), start("c0"))) {
             for (var position : List.of(FAR, new Position(3, null, 0), new Position(0, ByteString.EMPTY, 2))) {
-                long cursor = issuer.keep("a", position);
+                long cursor = issuer.keep("a", Position.START, position);
                 assertThat(cursor).isStrictlyBetween(0L, 1L << 53);
                 nodes.values().forEach(node -> assertThat(node.find("a", cursor, true))
                         .isCompletedWithValue(position));
@@ -40,37 +40,58 @@ class CursorsTest {
         nodes.clear();
         var position = FAR;
         for (int restarts = 1; restarts <= 15; restarts++) {
-            var found = find("a", lost.keep("a", position));
+            var found = find("a", lost.keep("a", Position.START, position));
             assertThat(found).isEqualTo(new Position(255, null, restarts));
             position = found.movedTo(255, FAR.after());
         }
-        long last = lost.keep("a", position);
+        long last = lost.keep("a", Position.START, position);
         assertThatThrownBy(() -> find("a", last)).hasMessageContaining("invalid cursor");
     }
 
     @Test
     void aCursorOfOneTableDoesNotApplyToAnotherTable() {
-        assertThat(find("b", cursors.keep("a", FAR))).isEqualTo(RESTARTED);
+        assertThat(find("b", cursors.keep("a", Position.START, FAR))).isEqualTo(RESTARTED);
     }
 
     @Test
     void longFieldNamesAreRememberedOnlyUpToATotalSize() {
         var large = new Position(255, ByteString.copyFrom(new byte[4 << 20]), 0);
-        long first = cursors.keep("a", large);
-        long second = cursors.keep("a", large);
-        cursors.keep("a", large);
+        long first = cursors.keep("a", Position.START, large);
+        long second = cursors.keep("a", Position.START, large);
+        cursors.keep("a", Position.START, large);
 
-        assertThat(cursors.keptFor(first).after().size()).isZero();
-        assertThat(cursors.keptFor(second).after().size()).isEqualTo(4 << 20);
+        assertThat(cursors.use(first).after().size()).isZero();
+        assertThat(cursors.use(second).after().size()).isEqualTo(4 << 20);
     }
 
     @Test
     void theNumberOfRememberedCursorsIsLimited() {
-        long first = cursors.keep("a", FAR);
+        long first = cursors.keep("a", Position.START, FAR);
         for (int i = 0; i < 10_000; i++) {
-            cursors.keep("a", FAR);
+            cursors.keep("a", Position.START, FAR);
         }
         assertThat(find("a", first)).isEqualTo(RESTARTED);
+
+        long second = cursors.keep("a", FAR, FAR);
+        for (int i = 0; i < 10_000; i++) {
+            cursors.keep("a", FAR, FAR);
+        }
+        assertThat(find("a", second)).isEqualTo(RESTARTED);
+    }
+
+    @Test
+    void otherScansDoNotEvictThePositionOfASlowScan() {
+        var other = start("n2");
+        long slow = cursors.keep("a", RESTARTED, FAR);
+        long fast = cursors.keep("b", Position.START, FAR);
+        for (int page = 0; page < 25_000; page++) {
+            cursors.keep("abandoned", Position.START, FAR);
+            var from = (page % 2 == 0 ? cursors : other).find("b", fast, true).join();
+            assertThat(from).isEqualTo(FAR);
+            fast = cursors.keep("b", from, FAR);
+        }
+        assertThat(find("a", slow)).isEqualTo(FAR);
+        assertThat(find("a", slow)).as("a retry").isEqualTo(FAR);
     }
 
     private Position find(String scope, long cursor) {
@@ -84,6 +105,6 @@ class CursorsTest {
                         self,
                         () -> List.copyOf(nodes.keySet()),
                         (node, cursor) -> CompletableFuture.completedFuture(
-                                Optional.of(nodes.get(node).keptFor(cursor)))));
+                                Optional.of(nodes.get(node).use(cursor)))));
     }
 }

@@ -60,7 +60,7 @@ public final class HashScans {
             if (page.hasNext()) {
                 fields = fields.subList(0, Math.min(count, fields.size()));
                 var lastName = fields.get(fields.size() - 1).get(0);
-                next = request.services.cursors().keep(scope, from.movedTo(0, lastName));
+                next = request.services.cursors().keep(scope, from, from.movedTo(0, lastName));
             }
             var found = new ArrayList<ByteString>();
             for (var field : fields) {

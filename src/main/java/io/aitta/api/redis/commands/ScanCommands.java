@@ -99,7 +99,7 @@ public final class ScanCommands {
                                     walk.cursor().slots().firstBucket(),
                                     walk.cursor().after());
                     return Reply.value(
-                            ScanOptions.reply(request.services.cursors().keep(scope, next), found));
+                            ScanOptions.reply(request.services.cursors().keep(scope, from, next), found));
                 });
     }
 

@@ -1,0 +1,25 @@
+package io.aitta.cli.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.config.ServeOptions;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+
+class ServeCommandTest {
+    private static final String FORCE = "--force-new-cluster";
+
+    @Test
+    void aSettingAfterAnOptionIsNotTakenForItsOptionalValue() {
+        var options = parse(FORCE, "-Daitta.x=y");
+        assertThat(options.flags()).containsEntry(FORCE, "on");
+        assertThat(options).isEqualTo(parse("-Daitta.x=y", FORCE));
+
+        assertThat(parse(FORCE, "n2", "-Daitta.x=y").flags()).containsEntry(FORCE, "n2");
+        assertThat(parse(FORCE + "=n2", "-Daitta.x=y").flags()).containsEntry(FORCE, "n2");
+    }
+
+    private static ServeOptions parse(String... arguments) {
+        return CommandLine.populateCommand(new ServeCommand(), arguments).options();
+    }
+}

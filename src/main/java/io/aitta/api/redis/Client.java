@@ -273,7 +273,7 @@ public final class Client extends Recipient {
         return commands == null ? -1 : commands.size();
     }
 
-    /** Whether a command without keys is queued. It could be SELECT or AUTH, which change the table or the caller. */
+    /** Whether a command without keys is queued. Such a command may change the state of this client. */
     boolean hasQueuedOptions() {
         return queued().stream().anyMatch(request -> request.command.keys() == Keys.NONE);
     }

@@ -111,8 +111,8 @@ public final class CommandDispatcher {
     }
 
     /**
-     * Returns whether a command must run exclusively. This includes EXEC if a command without keys is queued: a SELECT
-     * or AUTH applies to later commands only if it succeeds.
+     * Returns whether a command must run exclusively. This includes EXEC if a command without keys is queued: such a
+     * command runs after the commit, and may change how later commands are planned.
      */
     boolean isExclusive(Request request) {
         return request.client.isInTransaction() && !isSelect(request)

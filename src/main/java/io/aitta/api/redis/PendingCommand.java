@@ -14,7 +14,7 @@ final class PendingCommand {
     /** Null for a reply that belongs to no command, such as the error for a protocol violation. */
     private final @Nullable RequestContext context;
     /** The version of the protocol in which the reply is written. */
-    final int protocol;
+    int protocol;
     /** The approximate heap size of the command and its outcomes. */
     long heldBytes;
     /** The steps that are in progress; null if the command has none, or they are done. */

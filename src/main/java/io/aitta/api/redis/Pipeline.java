@@ -393,6 +393,10 @@ final class Pipeline {
             services.statistics()
                     .completed(run.running, run.hasBlocked ? 0 : run.context().elapsedNanos(), reply);
         }
+        if (isExclusive) {
+            // A HELLO in a transaction runs only just before the reply to EXEC.
+            run.protocol = client.protocol;
+        }
         run.reply = run.isSilent ? Reply.NONE : reply;
         run.earlyOutcomes.close();
         run.plan = null;

@@ -42,6 +42,9 @@ public final class TransactionCommands {
             ErrorReason.UNKNOWN_TOKEN,
             ErrorReason.TABLE_NOT_FOUND);
 
+    /** The commands that decide in which table, and with which permissions, the rest of a transaction is planned. */
+    private static final Set<String> CHOOSE_TABLE_OR_CALLER = Set.of("select", "auth", "hello");
+
     private TransactionCommands() {}
 
     public static Plan begin(Request request) {
@@ -136,22 +139,16 @@ public final class TransactionCommands {
         }
         String table = client.table;
         Principal caller = client.caller;
+        int protocol = client.protocol;
+        String name = client.name;
         try {
-            var transaction = new Transaction(request, commands, watched);
-            String chosen = client.table;
-            Principal known = client.caller;
-            return transaction.plan(() -> {
-                // Update the client only if a queued SELECT or AUTH changed something. Without one, later commands do
-                // not wait for EXEC, and this could overwrite a table or caller that they have set.
-                if (!chosen.equals(table) || known != caller) {
-                    client.table = chosen;
-                    client.caller = known;
-                }
-            });
+            return new Transaction(request, commands, watched).plan();
         } finally {
-            // A queued SELECT or AUTH applies to the rest of the transaction, but outlasts it only if EXEC succeeds.
+            // Undo the commands that were tried for the sake of later ones. They run again if the transaction commits.
             client.table = table;
             client.caller = caller;
+            client.protocol = protocol;
+            client.name = name;
             request.services.monitors().show(request);
         }
     }
@@ -166,7 +163,10 @@ public final class TransactionCommands {
                 || !routes.table(first.table()).id(0).equals(first);
     }
 
-    /** Combines the queued commands into one operation, and splits its result into their replies. */
+    /**
+     * Combines the queued commands into one operation, and splits its result into their replies. Commands without keys
+     * run after the operation has committed, so that a transaction that is aborted or fails has no effect at all.
+     */
     private static final class Transaction {
         /** The reply or the steps of each queued command. */
         private final List<Plan> parts = new ArrayList<>();
@@ -185,6 +185,8 @@ public final class TransactionCommands {
         private final SlotRule slotRule;
         /** The table of all keys; null until the first one is known. */
         private @Nullable TableRoutes table;
+
+        private boolean changesTracking;
 
         Transaction(Request exec, List<Request> commands, Map<Watched, WatchedKey> watched) {
             this.exec = exec;
@@ -246,7 +248,9 @@ public final class TransactionCommands {
                         .computeIfAbsent(command.client.table, name -> new ArrayList<>())
                         .add(command);
                 command.services.monitors().show(command);
-                plan = command.command.handler().plan(command);
+                plan = runsAfterCommit(command)
+                        ? afterCommit(command)
+                        : command.command.handler().plan(command);
                 if (command.command.publishes()) {
                     messages.put(parts.size(), (Plan.Keyed)
                             CommandPlanner.plan(command, DataCommands.named(command.command.name())));
@@ -266,14 +270,46 @@ public final class TransactionCommands {
                             && (keyed.steps().size() > 1 || command.table().isSharded())) {
                 throw RedisException.limit("'" + command.command.name() + "' is not possible within a transaction");
             }
+            if (changesTracking && command.command.right() == Command.Right.READ) {
+                throw RedisException.limit("'client|tracking' cannot apply to a later read of its own transaction;"
+                        + " send it before MULTI");
+            }
             command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
             keyed.steps().forEach(step -> useTable(step.table));
             TrackingCommands.beforeRead(command, exec);
             return keyed;
         }
 
-        /** @param succeeded called before the reply, unless a watched key has changed or the transaction has failed */
-        Plan plan(Runnable succeeded) {
+        /**
+         * PUBLISH becomes a step, SCRIPT has done its work before it was queued, and CLIENT CACHING applies only to the
+         * reads of this transaction.
+         */
+        private static boolean runsAfterCommit(Request command) {
+            return command.command.keys() == Keys.NONE
+                    && !command.command.publishes()
+                    && !command.command.usesScripts()
+                    && !isClient(command, "CACHING");
+        }
+
+        private static boolean isClient(Request command, String subcommand) {
+            return command.command.name().equals("client") && command.word(1).equals(subcommand);
+        }
+
+        private Plan afterCommit(Request command) {
+            changesTracking |= isClient(command, "TRACKING");
+            var handler = command.command.handler();
+            if (CHOOSE_TABLE_OR_CALLER.contains(command.command.name())) {
+                handler.plan(command);
+            }
+            return new Plan.Async(() -> {
+                var plan = handler.plan(command);
+                return plan instanceof Plan.Async async
+                        ? async.work().get()
+                        : CompletableFuture.completedFuture((Reply) plan);
+            });
+        }
+
+        Plan plan() {
             var request = Scripts.deduplicate(operation).build();
             exec.requireRequestFits(request);
             var steps = table == null ? List.<Step>of() : List.of(new Step(table, slotIn(table), request, null));
@@ -282,15 +318,11 @@ public final class TransactionCommands {
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {
                     return Reply.NIL_ARRAY;
                 }
-                succeeded.run();
                 return replies(all.getElementsList());
             });
         }
 
-        /**
-         * Builds the reply to EXEC from the replies of the steps. Asynchronous commands without keys, such as INFO,
-         * start only now, after the writes are committed.
-         */
+        /** Builds the reply to EXEC from the replies of the steps, and runs the commands without keys, in order. */
         private Plan replies(List<RedisReply> ofSteps) {
             var replies = new ArrayList<CompletableFuture<Reply>>();
             int next = 0;

@@ -3,7 +3,6 @@ package io.aitta.backup;
 import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.LogSpan;
@@ -21,10 +20,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -34,52 +31,25 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Creates one backup, with a file for each partition. If the repository has an earlier backup of the partition and the
- * cluster still has all changes since then, the file holds only these changes. Otherwise it holds all data. Only
- * {@link #stop} may be called from other threads.
+ * Creates one full backup, with a file for each partition. Only {@link #stop} may be called from other threads.
  *
  * <p>If reading a partition fails, for example because its node was lost, the read continues after the partition's last
  * complete segment, on any node and at a later log index. The backup has every write that was acknowledged before
  * {@link #run} was called.
  *
- * <p>The manifest is written only after all new files, and the earlier files on which they are based, have been read
- * back. So a complete backup was restorable at the time when it was made.
+ * <p>The manifest is written only after all files have been read back. So a complete backup was restorable at the time
+ * when it was made.
  */
 public final class BackupCreator {
     /** The number of partitions that are read concurrently. */
     public static final int PARALLEL = 4;
 
-    /**
-     * The options of a backup.
-     *
-     * @param full whether to copy all data, even if earlier backups exist
-     * @param resume whether to resume an interrupted backup, which then keeps its original start time. Otherwise an
-     *     interrupted backup is deleted
-     * @param longestChain the maximum number of backups that a restore may need, including this one. If an incremental
-     *     backup would exceed it, a full backup is made
-     * @param verifiesBases whether to verify the earlier files that an incremental backup needs. A partition with a
-     *     corrupt earlier file is backed up in full
-     */
-    public record Options(Scope scope, boolean full, boolean resume, int longestChain, boolean verifiesBases) {
-        public static final Options DEFAULT = of(Scope.CLUSTER);
-
-        public static Options of(Scope scope) {
-            return new Options(scope, false, false, Integer.MAX_VALUE, true);
-        }
-    }
-
     private final BackupRepository repository;
     private final BackupStorage storage;
     private final BackupSource source;
-    private final Options options;
+    private final Scope scope;
     private final BackupProgress progress;
     private final PartitionBackup copies;
-
-    /**
-     * The files of earlier backups that were verified, by the name of their first segment. The children of a split
-     * share their parent's files, which need to be verified only once.
-     */
-    private final Set<String> verified = ConcurrentHashMap.newKeySet();
 
     /**
      * @param listener receives the progress, from any thread but never concurrently
@@ -88,25 +58,30 @@ public final class BackupCreator {
     public BackupCreator(
             BackupRepository repository,
             BackupSource source,
-            Options options,
+            Scope scope,
             Consumer<BackupProgress.State> listener,
             Consumer<String> warnings) {
-        this(repository, source, options, listener, warnings, PartitionBackup.Timeout.NORMAL, SEGMENT_BYTES);
+        this(
+                repository,
+                source,
+                scope,
+                new BackupProgress(listener, warnings),
+                PartitionBackup.Timeout.NORMAL,
+                SEGMENT_BYTES);
     }
 
     BackupCreator(
             BackupRepository repository,
             BackupSource source,
-            Options options,
-            Consumer<BackupProgress.State> listener,
-            Consumer<String> warnings,
+            Scope scope,
+            BackupProgress progress,
             PartitionBackup.Timeout timeout,
             long segmentBytes) {
         this.repository = repository;
         this.storage = repository.storage();
         this.source = source;
-        this.options = options;
-        this.progress = new BackupProgress(listener, warnings);
+        this.scope = scope;
+        this.progress = progress;
         this.copies = new PartitionBackup(source, storage, timeout, segmentBytes, progress);
     }
 
@@ -117,38 +92,56 @@ public final class BackupCreator {
         copies.stop();
     }
 
+    /** @throws BackupException after {@link #stop} */
+    void checkStopped() {
+        copies.checkStopped();
+    }
+
+    /** @throws BackupException if {@link #stop} is called before or meanwhile */
+    void pause(long millis) {
+        copies.pause(millis);
+    }
+
     /**
-     * Creates the backup.
+     * Creates the backup, and deletes an interrupted one.
      *
      * @throws BackupException if the backup was rejected or stopped
      * @throws AittaException if the cluster cannot be read
      */
     public Manifest run() throws IOException {
-        try (var lock = storage.lock("lock").orElse(null)) {
-            var catalog = repository.catalog();
-            catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
-            var resumed = options.resume() ? repository.resumable(catalog) : Optional.<Begun>empty();
-            var begun = resumed.isPresent() ? resumed.get() : plan(catalog);
-            if (!begun.scope().equals(options.scope())) {
-                throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
-                        + " or leave out --resume to start a new backup");
-            }
-            var clusterData =
-                    begun.scope().tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
-            if (resumed.isEmpty()) {
-                // If the storage has no locks, an unfinished backup may still be in progress, so it is left for
-                // Retention to delete.
-                discard(lock == null ? List.of() : catalog.unfinished());
-                repository.begin(begun);
-            }
-            if (clusterData.isPresent()) {
-                clusterData.get().writeTo(storage, begun.directory());
-            }
-            estimateSize(begun);
-            var manifest = copyUnlessOvertaken(begun, new BackupChain(begun.full() ? List.of() : catalog.manifests()));
-            repository.complete(manifest);
-            return manifest;
+        return run(false);
+    }
+
+    /** @param resume whether to resume an interrupted backup, which then keeps its original start time */
+    Manifest run(boolean resume) throws IOException {
+        try (var lock = storage.lock(BackupRepository.LOCK).orElse(null)) {
+            return create(resume, lock != null);
         }
+    }
+
+    /** @param isLocked whether the caller has the repository's lock; false if the storage has no locks */
+    Manifest create(boolean resume, boolean isLocked) throws IOException {
+        var catalog = repository.catalog();
+        catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
+        var resumed = resume ? repository.resumable(catalog) : Optional.<Begun>empty();
+        var begun = resumed.isPresent() ? resumed.get() : plan(catalog);
+        if (!begun.scope().equals(scope)) {
+            throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
+                    + " or leave out --resume to start a new backup");
+        }
+        var clusterData = scope.tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
+        if (resumed.isEmpty()) {
+            // Without a lock, an unfinished backup may still be in progress, so it is left for Retention to delete.
+            discard(isLocked ? catalog.unfinished() : List.of());
+            repository.begin(begun);
+        }
+        if (clusterData.isPresent()) {
+            clusterData.get().writeTo(storage, begun.directory());
+        }
+        estimateSize(begun);
+        var manifest = copyUnlessOvertaken(begun);
+        repository.complete(manifest);
+        return manifest;
     }
 
     /** Unfinished backups are deleted before the new one starts, because they may fill the disk. */
@@ -165,16 +158,14 @@ public final class BackupCreator {
         // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
         long started = source.now().toEpochMilli();
         var topology = source.topology();
-        var scope = options.scope();
         var tables = tablesIn(topology, scope);
         catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
-        boolean full = options.full() || backupsNeeded(catalog, tables) >= options.longestChain();
         String directory = BackupRepository.newDirectory(catalog.newest() + 1);
         return new Begun(
                 directory,
                 topology.getClusterId(),
                 started,
-                full,
+                true,
                 scope,
                 tables,
                 BackupFormat.WRITTEN,
@@ -221,19 +212,6 @@ public final class BackupCreator {
         }
     }
 
-    /** The number of earlier backups that an incremental backup of these tables would keep from being deleted. */
-    private static int backupsNeeded(Catalog catalog, List<TableBackup> tables) {
-        var bases = tables.stream()
-                .flatMap(table -> catalog.manifests().stream()
-                        .filter(manifest ->
-                                manifest.table(table.name(), table.epoch()).isPresent())
-                        .map(Manifest::number)
-                        .max(Integer::compare)
-                        .stream())
-                .toList();
-        return Retention.withBases(catalog, bases).size();
-    }
-
     static ClusterData clusterData(BackupSource source) {
         try {
             return source.clusterData();
@@ -250,9 +228,9 @@ public final class BackupCreator {
         return !table.getName().startsWith("_");
     }
 
-    private Manifest copyUnlessOvertaken(Begun begun, BackupChain earlier) throws IOException {
+    private Manifest copyUnlessOvertaken(Begun begun) throws IOException {
         try {
-            return copy(begun, earlier);
+            return copy(begun);
         } catch (BackupException | NoSuchFileException failure) {
             // A concurrent run that completes first deletes this run's files. If that happened, report it as the cause.
             repository.checkNotOvertaken(begun.number());
@@ -260,7 +238,7 @@ public final class BackupCreator {
         }
     }
 
-    private Manifest copy(Begun begun, BackupChain earlier) throws IOException {
+    private Manifest copy(Begun begun) throws IOException {
         List<TableBackup> copied;
         var pool = Executors.newFixedThreadPool(PARALLEL, work -> {
             var thread = new Thread(work, "aitta-backup");
@@ -268,7 +246,7 @@ public final class BackupCreator {
             return thread;
         });
         try {
-            copied = new Run(begun, earlier, pool).copyAll();
+            copied = new Run(begun, pool).copyAll();
         } finally {
             copies.stop();
             end(pool);
@@ -312,18 +290,15 @@ public final class BackupCreator {
 
     /**
      * One run of the backup, which copies partitions until each table has a file for every slot. Parents are copied
-     * before their children, because a parent's file tells whether it still includes a child's slots, and at which log
-     * index the child's changes begin.
+     * before their children, because a parent's file tells whether it still includes a child's slots.
      */
     private final class Run {
         private final Begun begun;
-        private final BackupChain earlier;
         private final ExecutorService pool;
         private final Map<String, SortedMap<Integer, PartitionFile>> files = new HashMap<>();
 
-        Run(Begun begun, BackupChain earlier, ExecutorService pool) {
+        Run(Begun begun, ExecutorService pool) {
             this.begun = begun;
-            this.earlier = earlier;
             this.pool = pool;
             begun.tables().forEach(table -> files.put(table.name(), new TreeMap<>()));
         }
@@ -368,35 +343,7 @@ public final class BackupCreator {
         }
 
         private Future<PartitionFile> start(Table table, Partition partition) {
-            int id = partition.getPartition();
-            var newest = earlier.newest(table.getName(), table.getCreatedEpoch(), id);
-            var parent = Optional.ofNullable(filesOf(table.getName()).get(partition.getParent()))
-                    .filter(file -> file.splits().containsKey(id))
-                    .map(file -> new Link(begun.directory(), backupOf(table), file));
-            return pool.submit(
-                    () -> copies.copy(begun, table, partition, newest.isPresent() ? ifIntact(newest.get()) : parent));
-        }
-
-        /** Returns {@code base}; empty if that file, or an earlier file that it needs, is missing or corrupt. */
-        private Optional<Link> ifIntact(Link base) throws IOException {
-            try {
-                for (Link link : earlier.of(base)) {
-                    copies.checkStopped();
-                    String name = link.name(link.file().segments().get(0));
-                    if (options.verifiesBases() && !verified.contains(name)) {
-                        progress.willVerify(link.file().bytes());
-                        ChunkReader.verify(storage, link, bytes -> {
-                            copies.checkStopped();
-                            progress.verified(bytes);
-                        });
-                        verified.add(name);
-                    }
-                }
-                return Optional.of(base);
-            } catch (BackupException.Corrupt corrupt) {
-                progress.warn(corrupt.getMessage() + "; the partition is backed up in full");
-                return Optional.empty();
-            }
+            return pool.submit(() -> copies.copy(begun, table, partition));
         }
     }
 

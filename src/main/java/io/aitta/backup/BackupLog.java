@@ -41,6 +41,9 @@ import org.jspecify.annotations.Nullable;
 public final class BackupLog {
     static final String DIRECTORY = "log";
 
+    /** The lock of the process that writes the log. */
+    static final String LOCK = "follow.lock";
+
     /** A search by time begins this much earlier, because times may come from different nodes. */
     static final long CLOCK_SKEW_MILLIS = 60_000;
 
@@ -227,6 +230,19 @@ public final class BackupLog {
         try (var reader = new Reader(listing, sequence, sequence, new LogChain())) {
             return requireNonNull(reader.next()).header();
         }
+    }
+
+    /** @throws Corrupt unless the log still has the batch with which an incremental backup has ended */
+    public void checkHas(Listing listing, Increment backup) throws IOException {
+        String problem = "backup " + backup.number() + " cannot be restored, because ";
+        try (var reader = new Reader(listing, backup.batch(), backup.batch(), new LogChain())) {
+            if (requireNonNull(reader.next()).id() == backup.batchId()) {
+                return;
+            }
+        } catch (Corrupt corrupt) {
+            throw new Corrupt(problem + corrupt.getMessage(), corrupt);
+        }
+        throw new Corrupt(problem + "another process has replaced batch " + backup.batch() + " of the log");
     }
 
     /** Returns a reader for the batches from number {@code from} to the last one in the listing. */

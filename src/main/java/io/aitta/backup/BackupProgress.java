@@ -16,14 +16,14 @@ import java.util.function.Consumer;
  * The progress of a backup, aggregated across its threads. Thread-safe.
  *
  * <p>The final size is an estimate. A partition is first assumed to be as large as its store. Once enough of its keys
- * or changes have been read, its size is extrapolated from their position. The store sizes of the partitions that have
+ * have been read, its size is extrapolated from their position. The store sizes of the partitions that have
  * not started are scaled by the ratio seen in those that have.
  */
 public final class BackupProgress {
     /**
      * @param events the keys and changes that were read, including those of failed attempts
      * @param bytes the number of bytes that were written, including those of failed attempts
-     * @param done the bytes that were written, plus the bytes of earlier backups that were verified
+     * @param done the bytes that were written, plus those that were shipped or verified
      * @param total the estimate of {@code done} at the end
      */
     public record State(int partitionsDone, int partitions, long events, long bytes, long done, long total) {}
@@ -38,7 +38,7 @@ public final class BackupProgress {
     private long events;
     private long bytes;
 
-    // These two count the files of earlier backups on which this backup is based.
+    // These two count the work on the log, and on the full backup that the log continues.
     private long bytesToVerify;
     private long bytesVerified;
 
@@ -95,7 +95,7 @@ public final class BackupProgress {
                 new State(partitionsDone, partitions, events, bytes, bytes + bytesVerified, expected + bytesToVerify));
     }
 
-    /** The progress of one partition. A position is the bucket of a key, or the log index of a change. */
+    /** The progress of one partition. A position is the bucket of a key. */
     final class OfPartition {
         private static final long NONE = -1;
 
@@ -117,13 +117,8 @@ public final class BackupProgress {
             add(segment.events(), segment.bytes(), expected);
         }
 
-        /**
-         * Counts a record that was written, and updates the estimate of the partition's size.
-         *
-         * @param isIncremental true for an incremental backup. In a full backup, changes only serve to make the rows
-         *     consistent, and say nothing about the progress
-         */
-        void read(BackupBegin begin, BackupRecord record, long fileBytes, boolean isIncremental) {
+        /** Counts a record that was written, and updates the estimate of the partition's size. */
+        void read(BackupBegin begin, BackupRecord record, long fileBytes) {
             if (record.hasBegin() && begin.getWhole() && !begin.getContinued()) {
                 firstPosition = NONE;
             }
@@ -133,8 +128,6 @@ public final class BackupProgress {
                 Event last = all.get(all.size() - 1);
                 if (begin.getWhole() && last.getKind() != Event.Kind.KIND_FIELDS_CHANGED) {
                     estimate = extrapolate(KeyHash.bucketOf(last.getKey().toByteArray()), slots.lastBucket() + 1);
-                } else if (!begin.getWhole() && isIncremental) {
-                    estimate = extrapolate(last.getIndex(), begin.getIndex());
                 }
             }
             add(ChunkReader.keysOrChanges(begin, record), fileBytes, estimate);

@@ -7,17 +7,19 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 
 /**
- * The numbered backups of one cluster, in a directory or in S3. A backup may hold only the changes since earlier ones.
- * Thread-safe.
+ * The numbered backups of one cluster, in a directory or in S3. Thread-safe.
  *
  * <pre>
  *   000001.json                                  the manifest
@@ -26,22 +28,31 @@ import java.util.regex.Pattern;
  *   000001-5f0c2a9e41d7/users.7/00000.records    partition 0 of the table users, which was created in epoch 7
  *   000001-5f0c2a9e41d7/users.7/00000-1.records  its next segment, if it is large
  *   000001-5f0c2a9e41d7/users.7/00000-1.records.json    for --resume: that segment was verified, and more follow
- *   log/                                         the changes that a continuous backup ships: see {@link BackupLog}
+ *   000002.increment.json                        an incremental backup: see {@link Increment}
+ *   log/                                         the changes between full backups: see {@link BackupLog}
  * </pre>
  *
  * <p>Concurrent runs are safe without a lock or a clock. Each run takes the number after the newest manifest, and
  * writes to a directory with a random name. Its last step creates the manifest, which only one run can do for each
  * number. So if a manifest exists for a directory's number but names another directory, the directory can never become
  * a backup, and may be deleted.
+ *
+ * <p>Release 0.2.0 ignores the files of increments, and restores their changes as those of a continuous backup. So they
+ * need no new cluster version.
  */
 public final class BackupRepository implements Closeable {
-    private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}\\.json");
+    /** The lock of the process that makes a numbered backup. */
+    static final String LOCK = "lock";
+
+    private static final String INCREMENT = ".increment.json";
+    private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}(\\.increment)?\\.json");
     private static final Pattern DIRECTORY = Pattern.compile("\\d{6,9}-[0-9a-f]{12}");
     private static final String BEGUN = "/begun.json";
 
     /**
      * A run that has begun, with what is needed to resume it.
      *
+     * @param full false for an incremental backup of release 0.2.0
      * @param tables the definitions of the tables to back up, without files
      * @param format the format of the files. Release 0.1.0 does not store it, so null is read as that release's
      *     format
@@ -70,31 +81,56 @@ public final class BackupRepository implements Closeable {
     /**
      * The content of a repository at one point in time.
      *
-     * @param manifests the manifests of the complete backups, by ascending number
-     * @param unreadable the manifests that are corrupt or of an unknown format, by number
+     * @param backups the complete backups, by ascending number
+     * @param unreadable the backups whose description is corrupt or of an unknown format, by number
      * @param directories the directories of all runs, complete or not
      */
-    public record Catalog(List<Manifest> manifests, SortedMap<Integer, Corrupt> unreadable, List<String> directories) {
-        /** The highest backup number that has a manifest, readable or not; 0 if there is none. */
+    public record Catalog(List<Backup> backups, SortedMap<Integer, Corrupt> unreadable, List<String> directories) {
+        /** The highest number of a backup, readable or not; 0 if there is none. */
         public int newest() {
-            int readable = manifests.isEmpty()
-                    ? 0
-                    : manifests.get(manifests.size() - 1).number();
+            int readable = backups.isEmpty() ? 0 : backups.get(backups.size() - 1).number();
             return Math.max(readable, unreadable.isEmpty() ? 0 : unreadable.lastKey());
         }
 
         /**
-         * The manifest of the backup with this number; empty if there is no such backup.
+         * The backup with this number; empty if there is no such backup.
          *
-         * @throws Corrupt if its manifest is unreadable
+         * @throws Corrupt if its description is unreadable
          */
-        public Optional<Manifest> manifest(int number) {
+        public Optional<Backup> backup(int number) {
             if (unreadable.containsKey(number)) {
                 throw unreadable.get(number);
             }
-            return manifests.stream()
-                    .filter(manifest -> manifest.number() == number)
-                    .findFirst();
+            return backups.stream().filter(backup -> backup.number() == number).findFirst();
+        }
+
+        public List<Manifest> manifests() {
+            return all(Manifest.class);
+        }
+
+        public List<Increment> increments() {
+            return all(Increment.class);
+        }
+
+        private <T> List<T> all(Class<T> kind) {
+            return backups.stream().filter(kind::isInstance).map(kind::cast).toList();
+        }
+
+        /** The full backups with exactly this scope, the oldest first. */
+        public List<Manifest> fullBackups(Manifest.Scope scope) {
+            return manifests().stream()
+                    .filter(backup -> backup.holdsAllData() && backup.scope().equals(scope))
+                    .toList();
+        }
+
+        /** The newest batch of the log that any backup has seen; 0 if there is none. */
+        public long lastNamedBatch() {
+            return LongStream.concat(
+                            increments().stream().mapToLong(Increment::batch),
+                            manifests().stream()
+                                    .flatMap(backup -> backup.log().stream())
+                                    .mapToLong(span -> span.end().batch()))
+                    .reduce(0, Math::max);
         }
 
         /** The directories of runs that are in progress or were interrupted, and may still become the next backup. */
@@ -143,42 +179,45 @@ public final class BackupRepository implements Closeable {
         }
     }
 
-    /** Reads all manifests. */
+    /** Reads the descriptions of all backups. */
     public Catalog catalog() throws IOException {
-        var names = storage.list("");
-        var manifests = new ArrayList<Manifest>();
+        var names = Set.copyOf(storage.list(""));
+        var backups = new ArrayList<Backup>();
         var unreadable = new TreeMap<Integer, Corrupt>();
         for (int number : numbersIn(names)) {
+            // After a rollback, release 0.2.0 may use the number of an increment again.
+            String name = names.contains(manifestName(number)) ? manifestName(number) : name(number) + INCREMENT;
             try {
-                manifests.add(manifest(number));
+                backups.add(read(name));
             } catch (Corrupt corrupt) {
-                // If the manifest no longer exists, it is not corrupt: the retention of another run has just deleted
-                // it.
-                if (storage.exists(manifestName(number))) {
+                // If the file no longer exists, it is not corrupt: the retention of another run has just deleted it.
+                if (storage.exists(name)) {
                     unreadable.put(number, corrupt);
                 }
             }
         }
         return new Catalog(
-                manifests,
+                backups,
                 unreadable,
                 names.stream().filter(DIRECTORY.asMatchPredicate()).sorted().toList());
     }
 
-    private static List<Integer> numbersIn(List<String> names) {
+    private static List<Integer> numbersIn(Collection<String> names) {
         return names.stream()
                 .filter(MANIFEST.asMatchPredicate())
                 .map(BackupRepository::numberOf)
+                .distinct()
                 .sorted()
                 .toList();
     }
 
-    private Manifest manifest(int number) throws IOException {
-        var manifest = ChecksummedJson.read(storage, manifestName(number), Manifest.class);
-        if (manifest.number() != number) {
-            throw new Corrupt("'" + storage.locate(manifestName(number)) + "' belongs to backup " + manifest.number());
+    private Backup read(String name) throws IOException {
+        Class<? extends Backup> kind = name.endsWith(INCREMENT) ? Increment.class : Manifest.class;
+        Backup backup = ChecksummedJson.read(storage, name, kind);
+        if (backup.number() != numberOf(name)) {
+            throw new Corrupt("'" + storage.locate(name) + "' belongs to backup " + backup.number());
         }
-        return manifest;
+        return backup;
     }
 
     static String newDirectory(int number) {
@@ -200,7 +239,7 @@ public final class BackupRepository implements Closeable {
                 last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
             }
         }
-        return Optional.ofNullable(last).filter(begun -> begun.format() == BackupFormat.WRITTEN);
+        return Optional.ofNullable(last).filter(begun -> begun.full() && begun.format() == BackupFormat.WRITTEN);
     }
 
     /**
@@ -208,13 +247,13 @@ public final class BackupRepository implements Closeable {
      *
      * @throws BackupException if another run has completed first
      */
-    void complete(Manifest manifest) throws IOException {
+    void complete(Backup backup) throws IOException {
         // A free manifest name is no proof that no other run has completed. If this run was very slow, retention may
         // have deleted the other run's manifest already.
-        checkNotOvertaken(manifest.number());
+        checkNotOvertaken(backup.number());
+        String name = backup instanceof Increment ? name(backup.number()) + INCREMENT : manifestName(backup.number());
         // If the storage's response was lost, the retried request finds the manifest that this run has written.
-        if (!ChecksummedJson.create(storage, manifestName(manifest.number()), manifest)
-                && !manifest(manifest.number()).equals(manifest)) {
+        if (!ChecksummedJson.create(storage, name, backup) && !read(name).equals(backup)) {
             throw overtaken();
         }
     }
@@ -233,6 +272,7 @@ public final class BackupRepository implements Closeable {
 
     /** Removes a backup from the catalog. Its directory remains. */
     void deleteManifest(int number) throws IOException {
+        storage.delete(name(number) + INCREMENT);
         storage.delete(manifestName(number));
     }
 

@@ -1,16 +1,16 @@
 package io.aitta.backup;
 
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.TableBackup;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
- * Verifies the checksums of all backups, that their base backups exist, and that the log of a continuous backup is
- * one {@link LogChain} that continues the newest backup. Not thread-safe.
+ * Verifies the checksums of all full backups, that the log is one {@link LogChain} that continues the newest of them,
+ * and that it has each incremental backup. Not thread-safe.
  */
 public final class BackupVerifier {
     /**
@@ -48,7 +48,6 @@ public final class BackupVerifier {
         var manifests = catalog.manifests();
         catalog.unreadable().values().forEach(corrupt -> problems.add(corrupt.getMessage()));
         totalBytes = manifests.stream().mapToLong(Manifest::bytes).sum();
-        var chain = new BackupChain(manifests);
         for (Manifest manifest : manifests) {
             try {
                 ClusterData.of(repository, manifest);
@@ -56,24 +55,40 @@ public final class BackupVerifier {
                 problems.add(corrupt.getMessage());
             }
             for (TableBackup table : manifest.tables()) {
-                verify(chain, manifest, table);
+                verify(manifest, table);
             }
         }
-        verifyLog();
+        verifyBases(catalog);
+        verifyLog(catalog);
         verifyEndOfLog(catalog);
         return new Report(
-                manifests.size(),
+                catalog.backups().size(),
                 files,
                 bytes,
                 List.copyOf(problems),
                 !catalog.unfinished().isEmpty());
     }
 
-    /**
-     * Verifies the log of a continuous backup. Its size is not known in advance, so the reported total grows as the log
-     * is read.
-     */
-    private void verifyLog() throws IOException {
+    private void verifyBases(Catalog catalog) {
+        var numbers = catalog.manifests().stream().map(Manifest::number).collect(Collectors.toSet());
+        for (Backup backup : catalog.backups()) {
+            backup.bases().stream()
+                    .filter(base -> !numbers.contains(base))
+                    .forEach(base -> problems.add("backup " + backup.number() + " needs the data of backup " + base
+                            + ", which is missing"));
+        }
+    }
+
+    /** Verifies the log. Its size is not known in advance, so the reported total grows as the log is read. */
+    private void verifyLog(Catalog catalog) throws IOException {
+        var unseen = new ArrayList<>(catalog.increments());
+        readLog(batch -> unseen.removeIf(
+                backup -> backup.batch() == batch.header().sequence() && backup.batchId() == batch.id()));
+        unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
+                + " lost batch " + backup.batch()));
+    }
+
+    private void readLog(Consumer<LogBatch> receiver) throws IOException {
         var log = repository.log();
         var listing = log.list();
         files += listing.tail().size() + listing.merged().size();
@@ -84,6 +99,7 @@ public final class BackupVerifier {
                     if (batch == null) {
                         return;
                     }
+                    receiver.accept(batch);
                     bytes += batch.bytes();
                     bytesRead += batch.bytes();
                     totalBytes += batch.bytes();
@@ -111,29 +127,24 @@ public final class BackupVerifier {
                     .filter(head -> RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)
                             .awaitsFullBackup())
                     .ifPresent(head -> problems.add("the log has a gap after the newest backup, so its newest changes"
-                            + " cannot be restored. 'aitta backup create' with --follow or --full closes the gap"));
+                            + " cannot be restored. The next 'aitta backup create' closes the gap"));
         }
     }
 
-    private void verify(BackupChain chain, Manifest manifest, TableBackup table) throws IOException {
+    private void verify(Manifest manifest, TableBackup table) throws IOException {
         if (!table.hasAllSlots()) {
             problems.add("backup " + manifest.number() + " lacks some partitions of table '" + table.name() + "'");
             return;
         }
         for (var file : table.files()) {
-            var link = new Link(manifest.directory(), table, file);
+            var stored = new BackupFile(manifest.directory(), table, file);
             try {
-                ChunkReader.verify(repository.storage(), link, count -> {
+                ChunkReader.verify(repository.storage(), stored, count -> {
                     bytesRead += count;
                     listener.accept(new State(files, bytesRead, totalBytes));
                 });
             } catch (BackupException.Corrupt corrupt) {
                 problems.add(corrupt.getMessage());
-            }
-            try {
-                chain.of(link);
-            } catch (BackupException.Corrupt missing) {
-                problems.add(missing.getMessage());
             }
             files++;
             bytes += file.bytes();

@@ -2,6 +2,7 @@ package io.aitta.backup;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.Maps;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.LogBatch.Checkpoint;
@@ -50,7 +51,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The cluster's clock only labels the batches. The shipper compares it with its own monotonic clock, and records each
  * jump as a {@link ClockStep}.
  *
- * <p>One thread calls {@link #ship}. The other methods are thread-safe.
+ * <p>One thread calls {@link #ship} and the methods that describe its work. Other threads may call {@link #progress},
+ * {@link #isWriting} and {@code offer}.
  */
 final class ChangeShipper implements AutoCloseable {
     /** The maximum number of gaps in a checkpoint. Beyond it, the two oldest gaps are combined into one. */
@@ -134,6 +136,12 @@ final class ChangeShipper implements AutoCloseable {
      */
     private Map<Id, Long> completeUntil = new HashMap<>();
 
+    /** For each partition that was read since it was attached, the index at which its binlog ended in the first read. */
+    private Map<Id, Long> firstHeads = Map.of();
+
+    private long firstBatch;
+    private long bytesOfChanges;
+
     /** @param warnings may be called from any thread */
     ChangeShipper(
             BackupRepository repository, BackupSource source, Scope scope, Tuning tuning, Consumer<String> warnings) {
@@ -159,6 +167,57 @@ final class ChangeShipper implements AutoCloseable {
     /** Whether this process writes the log, so that its {@link #progress} is current. */
     boolean isWriting() {
         return role == Role.WRITING;
+    }
+
+    boolean isStandingBy() {
+        return role == Role.STANDING_BY;
+    }
+
+    /** Whether the log has every write that was acknowledged before this shipper's first round. */
+    boolean hasCaughtUp() {
+        return isWriting()
+                && ownBatches.containsKey(chain.newestId())
+                && staleSinceMillis.isEmpty()
+                && foundGaps.isEmpty()
+                && entriesBehind() == 0;
+    }
+
+    /** The log entries that {@link #hasCaughtUp} still waits for. A partition that was not read yet counts as one. */
+    long entriesBehind() {
+        long behind = 0;
+        for (LoggedTable table : chain.tables().values()) {
+            behind += table.positions().isEmpty() ? 1 : 0;
+            for (var position : table.positions().entrySet()) {
+                Long head = firstHeads.get(new Id(table.name(), table.definition().epoch(), position.getKey()));
+                behind += head == null ? 1 : Math.max(0, head - position.getValue().index());
+            }
+        }
+        return behind;
+    }
+
+    /** The number of the first batch that this shipper has tried to store; 0 if there is none. */
+    long firstBatch() {
+        return firstBatch;
+    }
+
+    /** The size of the changes that this shipper has stored. */
+    long bytesOfChanges() {
+        return bytesOfChanges;
+    }
+
+    long newestId() {
+        return chain.newestId();
+    }
+
+    /** By table, the number of partitions at the end of the log. */
+    Map<String, Integer> partitions() {
+        return Maps.transformValues(chain.tables(), table -> table.positions().size());
+    }
+
+    /** Reads the end of the log, and tells whether the log has other tables than this shipper is to follow. */
+    boolean findsLogOfAnotherScope() throws IOException {
+        becomeWriter();
+        return checkpoint().filter(found -> !found.scope().equals(scope)).isPresent();
     }
 
     /** Adds users and scripts to the next batch. */
@@ -201,7 +260,8 @@ final class ChangeShipper implements AutoCloseable {
             newestTopology = topology;
         }
         if (!isRolledBack && newestTopology.getEpoch() < loggedEpoch()) {
-            throw new BackupException("the node that responded has an older topology than the log; is it cut off?");
+            warnings.accept("the node that responded has an older topology than the log; is it cut off?");
+            return false;
         }
         return new Round(time, newestTopology, isRolledBack || isBroken()).run();
     }
@@ -283,11 +343,8 @@ final class ChangeShipper implements AutoCloseable {
     }
 
     private void load() throws IOException {
-        // A manifest names batches, so their numbers must not be used again even if the batches are lost.
-        long named = repository.catalog().manifests().stream()
-                .flatMap(backup -> backup.log().stream())
-                .mapToLong(span -> span.end().batch())
-                .reduce(0, Math::max);
+        // Backups name batches, so their numbers must not be used again even if the batches are lost.
+        long named = repository.catalog().lastNamedBatch();
         var listing = log.list();
         var loaded = new LogChain();
         try {
@@ -309,6 +366,7 @@ final class ChangeShipper implements AutoCloseable {
         chain = loaded;
         nextSequence = Math.max(named, listing.last()) + 1;
         completeUntil = new HashMap<>();
+        firstHeads = Map.of();
         lost.clear();
         publish();
     }
@@ -339,6 +397,7 @@ final class ChangeShipper implements AutoCloseable {
         private final SortedMap<String, LoggedTable> followed = new TreeMap<>();
         private final Set<String> stillLost = new HashSet<>();
         private final Map<Id, Long> nextCompleteUntil = new HashMap<>();
+        private final Map<Id, Long> nextHeads = new HashMap<>();
         private final Map<String, Long> behind = new TreeMap<>();
         private final List<Changes> changes = new ArrayList<>();
         private boolean hasMore;
@@ -376,6 +435,8 @@ final class ChangeShipper implements AutoCloseable {
                 clusterData.compareAndSet(offered, null);
             }
             completeUntil = nextCompleteUntil;
+            nextHeads.keySet().removeIf(id -> stillLost.contains(id.table()));
+            firstHeads = nextHeads;
             lost.clear();
             lost.addAll(stillLost);
             return hasMore;
@@ -387,12 +448,14 @@ final class ChangeShipper implements AutoCloseable {
                 ownBatches.keySet().retainAll(Set.of(chain.newestId()));
             }
             ownBatches.put(batch.id(), time);
+            firstBatch = firstBatch == 0 ? nextSequence : firstBatch;
             if (!log.append(batch)) {
                 return false;
             }
             ownBatches.keySet().retainAll(Set.of(batch.id()));
             chain.add(batch);
             nextSequence++;
+            bytesOfChanges += batch.bytesOfChanges();
             publish();
             role = Role.WRITING;
             step.ifPresent(jump -> warnings.accept("the cluster's clock has jumped from "
@@ -489,7 +552,11 @@ final class ChangeShipper implements AutoCloseable {
             Id id = request.id();
             long before = beforeNow(completeUntil.getOrDefault(id, shippedUntil(id.table())));
             long until = before;
+            if (firstHeads.containsKey(id) && requireNonNull(followed.get(id.table())).attachedIn() != nextSequence) {
+                nextHeads.put(id, firstHeads.get(id));
+            }
             if (outcome instanceof Changes read) {
+                nextHeads.putIfAbsent(id, read.headIndex());
                 until = read.cutOffAtMillis().isEmpty()
                         ? now
                         : reached(before, read.cutOffAtMillis().getAsLong());
@@ -548,6 +615,8 @@ final class ChangeShipper implements AutoCloseable {
             var group = chain.ofGroup()
                     .filter(first -> gaps.isEmpty()
                             && step.isEmpty()
+                            // Each process begins a group, because the steady clock stands still between scheduled runs.
+                            && ownBatches.containsKey(chain.newestId())
                             && steadyMillis - first.steadyMillis()
                                     < tuning.groupAge().toMillis()
                             && chain.bytes() - first.bytesBefore() < tuning.groupBytes());

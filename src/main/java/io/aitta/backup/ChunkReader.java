@@ -2,7 +2,6 @@ package io.aitta.backup;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Segment;
@@ -74,11 +73,11 @@ public final class ChunkReader implements AutoCloseable {
     }
 
     /** @throws Corrupt if the file belongs to another partition or backup */
-    public static ChunkReader open(BackupStorage storage, Link link, Segment segment) throws IOException {
-        var reader = new ChunkReader(storage, link.name(segment));
-        PartitionFile expected = link.file();
+    public static ChunkReader open(BackupStorage storage, BackupFile stored, Segment segment) throws IOException {
+        var reader = new ChunkReader(storage, stored.name(segment));
+        PartitionFile expected = stored.file();
         boolean isFirst = segment.equals(expected.segments().get(0));
-        boolean ours = reader.begin.getTableEpoch() == link.table().epoch()
+        boolean ours = reader.begin.getTableEpoch() == stored.table().epoch()
                 && reader.begin.getPartition() == expected.partition()
                 && reader.begin.getWhole() != segment.changes()
                 && (!isFirst || reader.begin.getAfterIndex() == expected.afterIndex());
@@ -96,10 +95,10 @@ public final class ChunkReader implements AutoCloseable {
      * @param progress receives the number of bytes after each read
      * @throws Corrupt if a segment does not match the manifest
      */
-    public static void verify(BackupStorage storage, Link link, LongConsumer progress) throws IOException {
-        for (Segment segment : link.file().segments()) {
-            if (!isUnchanged(storage, link.name(segment), segment, progress)) {
-                try (var reader = open(storage, link, segment)) {
+    public static void verify(BackupStorage storage, BackupFile stored, LongConsumer progress) throws IOException {
+        for (Segment segment : stored.file().segments()) {
+            if (!isUnchanged(storage, stored.name(segment), segment, progress)) {
+                try (var reader = open(storage, stored, segment)) {
                     var found = reader.summary(segment.number()).segment();
                     throw new Corrupt(
                             "'" + reader.file + "' does not match the manifest: " + found + " instead of " + segment);

@@ -6,8 +6,8 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * What a cluster stores besides its tables: users and Lua scripts. Every backup of a whole cluster has all of them,
- * even an incremental one.
+ * What a cluster stores besides its tables: users and Lua scripts. Every full backup of a whole cluster has all of
+ * them, and the log has them again with each incremental backup.
  *
  * @param users the users that are stored in the cluster (not those of a token file), with the hashes of their tokens
  * @param scripts the stored scripts; the scripts of each owner are listed oldest first

@@ -2,7 +2,6 @@ package io.aitta.backup;
 
 import com.google.common.base.Throwables;
 import com.google.common.util.concurrent.Uninterruptibles;
-import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.LogBatch.Header;
@@ -12,8 +11,6 @@ import io.aitta.common.Backoff;
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
-import io.aitta.proto.v1.Table;
-import io.aitta.transfer.BinlogCursor;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -51,7 +48,6 @@ public final class ContinuousBackup implements AutoCloseable {
     private static final long SMALL_LOG_BYTES = 64 << 20;
 
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(30);
-    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
 
     /** A backup's age counts from the last batch before its end, so it may be this much younger. */
     private static final Duration AGE_MARGIN = Duration.ofMinutes(1);
@@ -114,6 +110,7 @@ public final class ContinuousBackup implements AutoCloseable {
     private final Options options;
     private final Listener listener;
     private final ChangeShipper shipper;
+    private final FullBackups fullBackups;
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
 
@@ -147,6 +144,7 @@ public final class ContinuousBackup implements AutoCloseable {
         this.source = source;
         this.options = options;
         this.listener = listener;
+        this.fullBackups = new FullBackups(repository, source, options.scope());
         this.shipper = new ChangeShipper(repository, source, options.scope(), tuning, new Throttle(listener::note));
     }
 
@@ -168,7 +166,7 @@ public final class ContinuousBackup implements AutoCloseable {
      * @throws AittaException if the cluster cannot be read at first, or rejects the token later
      */
     public void run() throws IOException {
-        try (var lock = repository.storage().lock("follow.lock").orElse(null)) {
+        try (var lock = repository.storage().lock(BackupLog.LOCK).orElse(null)) {
             check();
             repository.storage().abortUploads(BackupLog.DIRECTORY);
             ship();
@@ -194,13 +192,7 @@ public final class ContinuousBackup implements AutoCloseable {
 
     /** Rejects a backup that could never succeed, for example because the location belongs to another cluster. */
     void check() throws IOException {
-        var topology = source.topology();
-        var catalog = repository.catalog();
-        catalog.manifests().forEach(backup -> repository.checkCluster(backup.clusterId(), topology.getClusterId()));
-        // Require the table to exist only before the first backup. If it is dropped later, it may be created again.
-        if (backupsOf(catalog).isEmpty()) {
-            BackupCreator.tablesIn(topology, options.scope());
-        }
+        fullBackups.checkPossible(repository.catalog());
         if (!options.scope().tablesOnly()) {
             BackupCreator.clusterData(source);
         }
@@ -336,7 +328,7 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     private void findBase(Catalog catalog) {
-        var full = backupsOf(catalog).stream().filter(Manifest::holdsAllData).reduce((older, newer) -> newer);
+        var full = fullBackups.newest(catalog);
         if (full.isEmpty()) {
             base = null;
         } else if (base == null
@@ -345,13 +337,7 @@ public final class ContinuousBackup implements AutoCloseable {
         }
     }
 
-    /**
-     * A full backup is ahead of the log at first. If a disk is put back meanwhile, the log may continue without a gap,
-     * but in another history than the backup. So once the log has caught up, the cluster is asked whether it still has
-     * the backup's history.
-     *
-     * @return whether a fork was found
-     */
+    /** Once the log has caught up with the newest full backup, returns whether they are of different histories. */
     private boolean checkHistoryOfBase(Header newest) throws IOException {
         Base last = base;
         // The batch that follows the backup's end may have been read before that end.
@@ -361,33 +347,9 @@ public final class ContinuousBackup implements AutoCloseable {
                 || newest.sequence() <= last.manifest().log().orElseThrow().end().batch() + 1) {
             return false;
         }
-        boolean hasForked = false;
-        for (Table table : source.topology().getTablesList()) {
-            var files = last.manifest()
-                    .table(table.getName(), table.getCreatedEpoch())
-                    .map(Manifest.TableBackup::files)
-                    .orElse(List.of());
-            for (var file : files) {
-                hasForked = hasForked || file.partition() >= table.getPartitions() || hasForked(table, file);
-            }
-        }
+        boolean hasForked = fullBackups.hasForked(last.manifest());
         base = new Base(last.manifest(), hasForked ? History.FORKED : History.SAME);
         return hasForked;
-    }
-
-    private boolean hasForked(Table table, Manifest.PartitionFile file) throws IOException {
-        var cursor = new BinlogCursor(table.getName(), table.getCreatedEpoch(), file.partition(), file.end());
-        var request = cursor.request(1).setUntilIndex(file.index()).build();
-        try (var reading = source.read(table, request)) {
-            return cursor.read(() -> reading.next(PROBE_TIMEOUT), changes -> {}) instanceof BinlogCursor.Lost lost
-                    && lost.isFork();
-        }
-    }
-
-    private List<Manifest> backupsOf(Catalog catalog) {
-        return catalog.manifests().stream()
-                .filter(backup -> backup.scope().equals(options.scope()))
-                .toList();
     }
 
     private List<Gap> gaps() {
@@ -446,52 +408,23 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     private Manifest backUp() throws IOException {
-        boolean resumes = mayResume && hasResumableBackup();
-        creator = new BackupCreator(
-                repository,
-                source,
-                new BackupCreator.Options(options.scope(), true, resumes, Integer.MAX_VALUE, false),
-                state -> {},
-                listener::note);
+        boolean resumes = mayResume && fullBackups.canResume(gaps(), listener::note);
+        creator = new BackupCreator(repository, source, options.scope(), state -> {}, listener::note);
         if (stopped.getCount() == 0) {
             creator.stop();
         }
         mayResume = true;
         try {
-            return creator.run();
+            return creator.run(resumes);
         } catch (BackupException.Corrupt corrupt) {
             mayResume = false;
             throw corrupt;
         }
     }
 
-    /** Whether an interrupted backup can still be completed, and the log has all changes since its start. */
-    private boolean hasResumableBackup() throws IOException {
-        Optional<Begun> interrupted;
-        try {
-            interrupted = repository.resumable(repository.catalog());
-        } catch (BackupException.Corrupt corrupt) {
-            listener.note(corrupt.getMessage() + "; the interrupted backup is not resumed");
-            return false;
-        }
-        if (interrupted.isEmpty()) {
-            return false;
-        }
-        Begun begun = interrupted.get();
-        var topology = source.topology();
-        return begun.full()
-                && begun.scope().equals(options.scope())
-                && begun.clusterId().equals(topology.getClusterId())
-                && begun.logStart().isPresent()
-                && gaps().stream().allMatch(gap -> gap.precedes(begun.logStart(), begun.startedMillis()))
-                && begun.tables().stream().allMatch(wanted -> topology.getTablesList().stream()
-                        .anyMatch(table ->
-                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch()));
-    }
-
     /** Keeps the newest backup from before the retention period, all later ones, and the log since its start. */
     private void applyRetention(Catalog catalog, Header newest) throws IOException {
-        var backups = backupsOf(catalog);
+        var backups = catalog.fullBackups(options.scope());
         if (backups.isEmpty()) {
             return;
         }
@@ -499,10 +432,6 @@ public final class ContinuousBackup implements AutoCloseable {
                 .filter(backup -> ageOf(backup, newest).compareTo(retention.plus(AGE_MARGIN)) >= 0)
                 .reduce((older, newer) -> newer));
         Retention.deleteBefore(repository, catalog, backups.get(backups.size() - 1), oldest.map(Manifest::number));
-        if (oldest.isPresent()) {
-            var listing = log.list();
-            log.deleteBefore(listing, listing.startOf(oldest.get(), newest));
-        }
     }
 
     /**

@@ -3,7 +3,6 @@ package io.aitta.backup;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Segment;
@@ -17,8 +16,6 @@ import io.aitta.transfer.BinlogCursor.Position;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,29 +34,19 @@ final class CopyState {
     private final Table table;
     private final int partition;
     private final List<Segment> segments = new ArrayList<>();
-    private final Map<Integer, Long> splits = new TreeMap<>();
 
-    /** The earlier file on which this incremental backup is based; empty for a full backup. */
-    private Optional<Link> base;
-
-    /** The position up to which the segments have all changes. Null before the first segment of a full backup. */
+    /** The position up to which the segments have all changes. Null before the first segment. */
     private @Nullable Position reached;
 
-    /**
-     * The end record that gives the log position which the changes must reach: that of the latest snapshot or, in an
-     * incremental backup, that of the first segment. Null before the first segment.
-     */
+    /** The end record of the latest snapshot, whose position the changes must reach. Null before the first segment. */
     private @Nullable BackupEnd target;
 
     /** The cursor at which the next segment of rows starts; empty if no more rows follow. */
     private ByteString cursor = ByteString.EMPTY;
 
-    /** @param base only the changes since this file are copied, if the cluster still has them; empty for all data */
-    CopyState(Table table, int partition, Optional<Link> base) {
+    CopyState(Table table, int partition) {
         this.table = table;
         this.partition = partition;
-        this.base = base;
-        this.reached = base.map(link -> link.file().position(partition)).orElse(null);
     }
 
     boolean isComplete() {
@@ -68,7 +55,7 @@ final class CopyState {
 
     private boolean lacksChanges() {
         if (target == null || reached == null) {
-            return base.isPresent();
+            return false;
         }
         var wanted = target.getPosition();
         return wanted.getIndex() != reached.index() || wanted.getTerm() != reached.term() || hasForked();
@@ -80,13 +67,6 @@ final class CopyState {
                 && reached != null
                 && target.getPosition().getIndex() == reached.index()
                 && Fingerprint.conflict(target.getPosition().getFingerprint(), reached.fingerprint());
-    }
-
-    /**
-     * Whether this is an incremental backup, as opposed to a full backup, whose changes only make its rows consistent.
-     */
-    boolean isIncremental() {
-        return base.isPresent();
     }
 
     /** The request for all rows, from one snapshot. */
@@ -111,7 +91,7 @@ final class CopyState {
         }
         return new BinlogCursor(table.getName(), table.getCreatedEpoch(), partition, requireNonNull(reached))
                 .request(maxBytes)
-                .setUntilIndex(target == null ? 0 : target.getPosition().getIndex())
+                .setUntilIndex(requireNonNull(target).getPosition().getIndex())
                 .build();
     }
 
@@ -143,8 +123,6 @@ final class CopyState {
     private List<Segment> startAgain() {
         var discarded = List.copyOf(segments);
         segments.clear();
-        splits.clear();
-        base = Optional.empty();
         reached = null;
         target = null;
         cursor = ByteString.EMPTY;
@@ -152,19 +130,12 @@ final class CopyState {
     }
 
     private void addChanges(Summary next) {
-        if (reached == null || reached.index() != next.begin().getAfterIndex()) {
-            throw new BackupException("the earlier backup that this one needs is missing or corrupt;"
-                    + " leave out --resume to start a new backup");
+        if (target == null || reached == null || reached.index() != next.begin().getAfterIndex()) {
+            throw new BackupException.Corrupt(
+                    "the segments of the interrupted backup do not fit; leave out --resume to start a new backup");
         }
-        var end = next.end();
-        target = target == null ? end : target;
-        var sent = Position.of(end);
+        var sent = Position.of(next.end());
         reached = new Position(sent.index(), target.getPosition().getTerm(), sent.fingerprint());
-        // Record splits only in an incremental backup. A full backup cannot be the base of a child, because it lacks
-        // the rows that had gone to the child before they were read.
-        if (base.isPresent()) {
-            splits.putAll(end.getSplitsMap());
-        }
     }
 
     /** Describes the result. Only valid if it {@link #isComplete}. */
@@ -174,15 +145,15 @@ final class CopyState {
         return new PartitionFile(
                 partition,
                 new SlotRange(target.getFirstSlot(), target.getLastSlot()),
-                splits,
-                base.map(Link::number).orElse(0),
-                base.map(link -> link.file().indexOf(partition).orElseThrow()).orElse(0L),
+                Map.of(),
+                0,
+                0,
                 reached.index(),
                 reached.term(),
                 reached.fingerprint(),
                 target.getTimestampMillis(),
                 segments.stream()
-                        .filter(segment -> segment.changes() == base.isPresent())
+                        .filter(segment -> !segment.changes())
                         .mapToLong(Segment::events)
                         .sum(),
                 segments.stream().mapToLong(Segment::bytes).sum(),

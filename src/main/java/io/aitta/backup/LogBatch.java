@@ -295,6 +295,10 @@ public final class LogBatch {
         return (long) PREFIX_BYTES + encodedHeader.length + body.length;
     }
 
+    long bytesOfChanges() {
+        return body.length;
+    }
+
     /** Decodes the changes of the tables in a scope. */
     public void forEach(Scope scope, Changes receiver) throws IOException {
         int offset = 0;

@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Describes one backup. It is written last: a backup without it is incomplete.
+ * Describes a full backup. It is written last: a backup without it is incomplete. Releases up to 0.2.0 have also
+ * described incremental backups in this way. Those are listed, verified and deleted, but not restored.
  *
  * @param number the backup's number, starting at 1
  * @param directory the name of the directory in the repository that holds the backup's files
@@ -36,7 +36,8 @@ public record Manifest(
         long completedMillis,
         Scope scope,
         List<TableBackup> tables,
-        Optional<LogSpan> log) {
+        Optional<LogSpan> log)
+        implements Backup {
     /**
      * The place of a backup among the batches of the log. Unlike the backup's times, it cannot be wrong.
      *
@@ -76,17 +77,17 @@ public record Manifest(
         tables = List.copyOf(tables);
     }
 
-    /** The size of all files in bytes. */
+    @Override
     public long bytes() {
         return tables.stream().mapToLong(TableBackup::bytes).sum();
     }
 
-    /** The number of keys and changes. */
+    @Override
     public long events() {
         return tables.stream().mapToLong(TableBackup::events).sum();
     }
 
-    /** Whether the backup can be restored without earlier ones. */
+    @Override
     public boolean holdsAllData() {
         return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
     }
@@ -104,8 +105,8 @@ public record Manifest(
                 .reduce(end, Math::max);
     }
 
-    /** The numbers of the earlier backups on which its files are based. */
-    Set<Integer> bases() {
+    @Override
+    public Set<Integer> bases() {
         return tables.stream()
                 .flatMap(table -> table.files().stream())
                 .filter(file -> !file.holdsAllData() && file.base() != number)
@@ -207,17 +208,15 @@ public record Manifest(
      * The backup of one partition. It is one logical file, which is stored in segments. A full backup has segments of
      * rows. If these were read at different log indexes, it also has the changes from the first index to the last.
      *
-     * @param slots the slots that the partition owned at the end of the file. Changes from before a split may be in
-     *     other slots too
-     * @param splits by the number of each child that was split off during the changes, the log index of the split
-     * @param base the number of the base backup; 0 if the file is a full backup. The first changes of a child
-     *     are based on its parent's file in the same backup
-     * @param afterIndex the log index after which the changes start; 0 in a full backup
+     * @param slots the slots that the partition owned at the end of the file
+     * @param splits empty, except in an incremental backup of release 0.2.0. That release needs the field
+     * @param base 0, except in an incremental backup of release 0.2.0, where it is the number of an earlier backup
+     * @param afterIndex 0, except in such a backup, where the changes start after this log index
      * @param index the log index at which the file ends
      * @param term the Raft term at that log index
      * @param fingerprint the {@link io.aitta.common.Fingerprint} at that log index
      * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
-     * @param events the number of changes in an incremental backup, or of keys in a full backup
+     * @param events the number of keys
      * @param bytes the size of all segments
      * @param crc32c the checksum of the first segment
      * @param segments the segments in the order in which they were read. A manifest of release 0.1.0 lists none, and
@@ -248,25 +247,9 @@ public record Manifest(
             return base == 0;
         }
 
-        /**
-         * The log index after which the next backup of partition {@code successor} continues, if that is this partition
-         * or a child among its {@link #splits}; otherwise empty.
-         */
-        OptionalLong indexOf(int successor) {
-            if (successor == partition) {
-                return OptionalLong.of(index);
-            }
-            return splits.containsKey(successor) ? OptionalLong.of(splits.get(successor)) : OptionalLong.empty();
-        }
-
         /** The position at which the file ends. */
         public Position end() {
             return new Position(index, term, fingerprint);
-        }
-
-        /** The position after which the next backup of partition {@code successor} continues. */
-        Position position(int successor) {
-            return successor == partition ? end() : end().ofChild(indexOf(successor).orElseThrow());
         }
     }
 

@@ -1,6 +1,5 @@
 package io.aitta.backup;
 
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
@@ -18,7 +17,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -94,11 +92,9 @@ final class PartitionBackup {
 
     /**
      * Copies what earlier runs of this backup have not copied yet. Each segment is read back, which verifies it.
-     *
-     * @param base only the changes since this file are copied, if the cluster still has them; empty for all data
      */
-    PartitionFile copy(Begun begun, Table table, Partition partition, Optional<Link> base) throws IOException {
-        return new Copy(begun, table, partition, base).run();
+    PartitionFile copy(Begun begun, Table table, Partition partition) throws IOException {
+        return new Copy(begun, table, partition).run();
     }
 
     /**
@@ -112,13 +108,13 @@ final class PartitionBackup {
         pause(timeout.firstPause().toMillis());
     }
 
-    private static boolean isRetryable(AittaException failure) {
+    static boolean isRetryable(AittaException failure) {
         return !(failure instanceof Rejected rejected)
                 || rejected.kind() == Rejected.Kind.EXHAUSTED
                 || RETRYABLE_REASONS.contains(rejected.reason());
     }
 
-    private void pause(long millis) {
+    void pause(long millis) {
         try {
             if (stopped.await(millis, TimeUnit.MILLISECONDS)) {
                 throw stopped();
@@ -146,11 +142,11 @@ final class PartitionBackup {
         private long lastRecordNanos;
         private int retries;
 
-        Copy(Begun begun, Table table, Partition partition, Optional<Link> base) {
+        Copy(Begun begun, Table table, Partition partition) {
             this.begun = begun;
             this.table = table;
             this.partition = partition.getPartition();
-            this.state = new CopyState(table, this.partition, base);
+            this.state = new CopyState(table, this.partition);
             this.meter = progress.start(partition);
         }
 
@@ -247,7 +243,7 @@ final class PartitionBackup {
                     retries = 0;
                     checkStopped();
                     begin = checked(begin, record, request);
-                    meter.read(begin, record, writer.write(record), state.isIncremental());
+                    meter.read(begin, record, writer.write(record));
                     if (record.hasEnd()) {
                         writer.finish();
                         return;

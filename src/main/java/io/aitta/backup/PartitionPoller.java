@@ -84,8 +84,9 @@ final class PartitionPoller implements AutoCloseable {
      * @param frames the changes as {@link EventFrames}
      * @param cutOffAtMillis empty if the partition's binlog was read to its end. Otherwise the read stopped early, and
      *     is complete only for the changes with a timestamp before this one
+     * @param headIndex the partition's newest log index at the time of the read
      */
-    record Changes(Stream stream, byte[] frames, OptionalLong cutOffAtMillis) implements Outcome {}
+    record Changes(Stream stream, byte[] frames, OptionalLong cutOffAtMillis, long headIndex) implements Outcome {}
 
     /** The binlog no longer has the wanted changes, or has another history. */
     record Lost() implements Outcome {}
@@ -145,7 +146,7 @@ final class PartitionPoller implements AutoCloseable {
             Partition state = lastReads.containsKey(request.id()) ? live.get(request.id()) : null;
             if (state != null && endsAt(state, request.after())) {
                 var stream = request.streamTo(request.after(), Map.of(), 0);
-                outcomes.put(request, new Changes(stream, new byte[0], OptionalLong.empty()));
+                outcomes.put(request, new Changes(stream, new byte[0], OptionalLong.empty(), stream.end().index()));
             } else {
                 due.add(request);
             }
@@ -240,7 +241,8 @@ final class PartitionPoller implements AutoCloseable {
                 return new Changes(
                         wanted.streamTo(read.end(), read.splits(), frames.size()),
                         frames.toByteArray(),
-                        read.isCutOff() ? OptionalLong.of(lastMillis.get()) : OptionalLong.empty());
+                        read.isCutOff() ? OptionalLong.of(lastMillis.get()) : OptionalLong.empty(),
+                        read.headIndex());
             }
             // If the table was dropped and created again, the next topology shows it.
             return outcome instanceof BinlogCursor.Lost ? new Lost() : new Failed();

@@ -77,9 +77,7 @@ public record RestorableRanges(
 
     /** The backups from which a restore can continue with the log, the oldest first. */
     public static List<Manifest> basesOf(Head head, Catalog catalog) {
-        return catalog.manifests().stream()
-                .filter(backup -> backup.scope().equals(head.checkpoint().scope()))
-                .toList();
+        return catalog.fullBackups(head.checkpoint().scope());
     }
 
     /** The times of a period to which one backup can be rolled forward. */

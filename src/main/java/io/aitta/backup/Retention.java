@@ -10,7 +10,7 @@ import java.util.OptionalInt;
 import java.util.TreeSet;
 
 /**
- * Deletes old backups, and what failed runs have left. Every backup that remains can be restored, even if the process
+ * Deletes old backups with their part of the log, and what failed runs have left. Every backup that remains can be restored, even if the process
  * is killed midway. It is safe to run while a new backup is being made: that backup is based on the newest backups,
  * which are never deleted.
  */
@@ -23,8 +23,14 @@ public final class Retention {
      *     backups on which they are based; empty to keep all
      * @return the numbers of the backups that were deleted, in ascending order
      */
-    public static List<Integer> apply(BackupRepository repository, Manifest made, OptionalInt keep) throws IOException {
-        return apply(repository, repository.catalog(), made, keep);
+    public static List<Integer> apply(BackupRepository repository, Backup made, OptionalInt keep) throws IOException {
+        var catalog = repository.catalog();
+        var alike = numbersOf(catalog, made.scope());
+        var oldestKept = keep.stream()
+                .filter(count -> count <= alike.size())
+                .mapToObj(count -> alike.get(alike.size() - count))
+                .findAny();
+        return deleteBefore(repository, catalog, made, oldestKept);
     }
 
     /**
@@ -33,32 +39,42 @@ public final class Retention {
      * @param newest the newest backup in the catalog that has the scope to which the retention applies
      * @param oldestKept the number of the oldest backup with that scope to keep; empty to keep all
      */
-    static void deleteBefore(
-            BackupRepository repository, Catalog catalog, Manifest newest, Optional<Integer> oldestKept)
+    static List<Integer> deleteBefore(
+            BackupRepository repository, Catalog catalog, Backup newest, Optional<Integer> oldestKept)
             throws IOException {
-        var keep = oldestKept.stream()
-                .mapToInt(oldest -> (int) catalog.manifests().stream()
-                        .filter(manifest -> manifest.scope().equals(newest.scope()) && manifest.number() >= oldest)
-                        .count())
-                .findAny();
-        apply(repository, catalog, newest, keep);
-    }
-
-    private static List<Integer> apply(BackupRepository repository, Catalog catalog, Manifest made, OptionalInt keep)
-            throws IOException {
-        var expired = keep.isEmpty() ? new TreeSet<Integer>() : expired(catalog, made.scope(), keep.getAsInt());
-        // Delete the newest first, so that no manifest outlasts the backup on which it is based.
+        var expired = oldestKept.map(oldest -> expired(catalog, newest.scope(), oldest)).orElseGet(TreeSet::new);
+        // Delete the newest first, so that no backup outlasts the backup on which it is based.
         for (int number : expired.descendingSet()) {
             repository.deleteManifest(number);
         }
         for (String directory : catalog.directories()) {
             int number = BackupRepository.numberOf(directory);
             // A higher number may belong to a run in progress.
-            if (expired.contains(number) || number <= made.number() && !isInUse(catalog, directory)) {
+            if (expired.contains(number) || number <= newest.number() && !isInUse(catalog, directory)) {
                 repository.storage().deleteDirectory(directory);
             }
         }
+        var oldestFull = catalog.fullBackups(newest.scope()).stream()
+                .filter(backup -> !expired.contains(backup.number()))
+                .findFirst();
+        if (oldestKept.isPresent() && oldestFull.isPresent()) {
+            deleteLogBefore(repository.log(), oldestFull.get());
+        }
         return List.copyOf(expired);
+    }
+
+    private static void deleteLogBefore(BackupLog log, Manifest backup) throws IOException {
+        var head = log.head(log.list()).orElse(null);
+        if (head != null && head.checkpoint().scope().equals(backup.scope())) {
+            log.deleteBefore(head.listing(), head.startOf(backup));
+        }
+    }
+
+    private static List<Integer> numbersOf(Catalog catalog, Manifest.Scope scope) {
+        return catalog.backups().stream()
+                .filter(backup -> backup.scope().equals(scope))
+                .map(Backup::number)
+                .toList();
     }
 
     private static boolean isInUse(Catalog catalog, String directory) {
@@ -71,21 +87,19 @@ public final class Retention {
      * The numbers of the backups to delete. Backups with another scope are kept, because they may be the only backups
      * of a table, or of the users.
      */
-    private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int keep) {
-        var alike = catalog.manifests().stream()
-                .filter(manifest -> manifest.scope().equals(scope))
-                .map(Manifest::number)
-                .toList();
-        var expired = new TreeSet<Integer>();
-        if (alike.size() >= keep) {
-            expired.addAll(alike);
-            expired.addAll(catalog.unreadable().keySet());
-            expired.tailSet(alike.get(alike.size() - keep)).clear();
-        }
+    private static NavigableSet<Integer> expired(Catalog catalog, Manifest.Scope scope, int oldestKept) {
+        var expired = new TreeSet<>(numbersOf(catalog, scope));
+        expired.addAll(catalog.unreadable().keySet());
+        expired.tailSet(oldestKept).clear();
         var kept = new TreeSet<>(catalog.unreadable().keySet());
-        catalog.manifests().forEach(manifest -> kept.add(manifest.number()));
+        catalog.backups().forEach(backup -> kept.add(backup.number()));
         kept.removeAll(expired);
-        expired.removeAll(withBases(catalog, kept));
+        var needed = withBases(catalog, kept);
+        expired.removeAll(needed);
+        // The log is kept from the base on, so deleting these increments would free nothing.
+        catalog.increments().stream()
+                .filter(increment -> needed.contains(increment.base()))
+                .forEach(increment -> expired.remove(increment.number()));
         return expired;
     }
 
@@ -93,18 +107,18 @@ public final class Retention {
      * Returns the numbers of these backups, and of all backups on which they are based. A backup whose manifest is
      * unreadable is assumed to need all older backups.
      */
-    static NavigableSet<Integer> withBases(Catalog catalog, Collection<Integer> numbers) {
+    private static NavigableSet<Integer> withBases(Catalog catalog, Collection<Integer> numbers) {
         var needed = new TreeSet<>(numbers);
         for (Integer number = needed.floor(Integer.MAX_VALUE); number != null; number = needed.lower(number)) {
             if (catalog.unreadable().containsKey(number)) {
                 int unreadable = number;
-                catalog.manifests().stream()
-                        .map(Manifest::number)
+                catalog.backups().stream()
+                        .map(Backup::number)
                         .filter(older -> older < unreadable)
                         .forEach(needed::add);
                 needed.addAll(catalog.unreadable().headMap(number).keySet());
             } else {
-                catalog.manifest(number).ifPresent(manifest -> needed.addAll(manifest.bases()));
+                catalog.backup(number).ifPresent(backup -> needed.addAll(backup.bases()));
             }
         }
         return needed;

@@ -27,9 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests backups that fail, are interrupted and continued, or are rejected. */
 @Tag("slow")
 class BackupCreatorTest extends BackupFixture {
-    private static final BackupCreator.Options RESUME =
-            new BackupCreator.Options(Manifest.Scope.CLUSTER, false, true, Integer.MAX_VALUE, true);
-
     @TempDir
     private Path root;
 
@@ -43,13 +40,12 @@ class BackupCreatorTest extends BackupFixture {
         private static final long serialVersionUID = 1L;
     }
 
-    private BackupCreator backup(BackupCreator.Options options) {
+    private BackupCreator backup(Manifest.Scope scope) {
         return new BackupCreator(
                 BackupRepository.in(root),
                 source,
-                options,
-                state -> {},
-                trouble -> {},
+                scope,
+                new BackupProgress(state -> {}, trouble -> {}),
                 new PartitionBackup.Timeout(TIMEOUT, TIMEOUT, Duration.ofMillis(1)),
                 PartitionBackup.SEGMENT_BYTES);
     }
@@ -59,7 +55,7 @@ class BackupCreatorTest extends BackupFixture {
         source.clockAhead = Duration.ofHours(-2);
         long before = source.now().toEpochMilli();
 
-        var manifest = backup(BackupCreator.Options.DEFAULT).run();
+        var manifest = backup(Manifest.Scope.CLUSTER).run();
 
         assertThat(manifest.startedMillis()).isBetween(before, manifest.completedMillis());
         assertThat(manifest.completedMillis()).isLessThanOrEqualTo(source.now().toEpochMilli());
@@ -67,10 +63,10 @@ class BackupCreatorTest extends BackupFixture {
 
     @Test
     void anInterruptedBackupIsKeptIfANewOneCannotBegin() throws IOException {
-        backup(BackupCreator.Options.DEFAULT).run();
+        backup(Manifest.Scope.CLUSTER).run();
         Path interrupted = Files.createDirectory(root.resolve(BackupRepository.newDirectory(2)));
         Path copied = Files.writeString(interrupted.resolve("copied"), "data");
-        assertThatThrownBy(backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))::run)
+        assertThatThrownBy(backup(Manifest.Scope.of("nope"))::run)
                 .hasMessageContaining("no table");
         assertThat(copied).exists();
     }
@@ -91,15 +87,14 @@ class BackupCreatorTest extends BackupFixture {
                 throw new AittaException.Unavailable(ErrorReason.UNREACHABLE, "n1 is gone");
             }
         };
-        backup(BackupCreator.Options.DEFAULT).run();
+        backup(Manifest.Scope.CLUSTER).run();
         assertThat(source.readings).filteredOn("t/2"::equals).hasSize(4);
         source.fault = Source.NO_FAULT;
         assertThat(new BackupVerifier(BackupRepository.in(root), bytes -> {})
                         .run()
                         .problems())
                 .isEmpty();
-        var second = backup(BackupCreator.Options.DEFAULT).run();
-        assertThat(second.holdsAllData()).isFalse();
+        schedule(root);
         restoresAsItIs();
     }
 
@@ -109,7 +104,7 @@ class BackupCreatorTest extends BackupFixture {
             throw new AittaException.Rejected(
                     AittaException.Rejected.Kind.PRECONDITION, ErrorReason.PERMISSION_DENIED, "PERMISSION_DENIED");
         };
-        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).hasMessageContaining("PERMISSION_DENIED");
+        assertThatThrownBy(() -> backup(Manifest.Scope.CLUSTER).run()).hasMessageContaining("PERMISSION_DENIED");
         assertThat(source.readings).hasSizeLessThanOrEqualTo(BackupCreator.PARALLEL);
     }
 
@@ -121,7 +116,7 @@ class BackupCreatorTest extends BackupFixture {
                 throw new Killed();
             }
         };
-        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        assertThatThrownBy(() -> backup(Manifest.Scope.CLUSTER).run()).isInstanceOf(Killed.class);
         source.fault = Source.NO_FAULT;
         assertThat(directory.catalog().manifests()).isEmpty();
         assertThat(directory.catalog().unfinished()).hasSize(1);
@@ -130,7 +125,7 @@ class BackupCreatorTest extends BackupFixture {
                 .hasMessageContaining("no complete backup");
         long whole = filesThatAreWhole();
         source.readings.clear();
-        var manifest = backup(RESUME).run();
+        var manifest = backup(Manifest.Scope.CLUSTER).run(true);
         assertThat(source.readings).as("what was whole is not read again").hasSize((int) (4 - whole));
         assertThat(manifest.number()).isEqualTo(1);
         assertThat(new BackupVerifier(directory, bytes -> {}).run().problems()).isEmpty();
@@ -144,19 +139,17 @@ class BackupCreatorTest extends BackupFixture {
     }
 
     @Test
-    void anInterruptedBackupResumesOnTheSameBase() throws IOException {
-        backup(BackupCreator.Options.DEFAULT).run();
+    void anInterruptedIncrementalBackupIsContinuedByTheNext() throws IOException {
+        schedule(root);
         put("t", "key-1", "again");
         source.fault = (partition, number) -> {
             if (partition == 3) {
                 throw new Killed();
             }
         };
-        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        assertThatThrownBy(() -> schedule(root)).isInstanceOf(Killed.class);
         source.fault = Source.NO_FAULT;
-        var manifest = backup(RESUME).run();
-        assertThat(manifest.number()).isEqualTo(2);
-        assertThat(manifest.tables().get(0).files()).allMatch(file -> file.base() == 1);
+        assertThat(schedule(root)).matches(made -> made.number() == 2 && made.events() == 1 && !made.holdsAllData());
         restoresAsItIs();
     }
 
@@ -171,10 +164,10 @@ class BackupCreatorTest extends BackupFixture {
                 throw new Killed();
             }
         };
-        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        assertThatThrownBy(() -> backup(Manifest.Scope.CLUSTER).run()).isInstanceOf(Killed.class);
         source.fault = Source.NO_FAULT;
         put("t", "key-1", "after the first was begun");
-        assertThat(backup(BackupCreator.Options.DEFAULT).run().number()).isEqualTo(1);
+        assertThat(backup(Manifest.Scope.CLUSTER).run().number()).isEqualTo(1);
         assertThat(BackupRepository.in(root).catalog().directories()).hasSize(1);
         restoresAsItIs();
     }
@@ -182,9 +175,9 @@ class BackupCreatorTest extends BackupFixture {
     @Test
     void aBackupThatFailedBeforeItBeganDoesNotBlockTheNext() throws IOException {
         Files.createDirectories(root.resolve(BackupRepository.newDirectory(1)));
-        assertThat(backup(RESUME).run().number()).isEqualTo(1);
+        assertThat(backup(Manifest.Scope.CLUSTER).run(true).number()).isEqualTo(1);
         Files.createDirectories(root.resolve(BackupRepository.newDirectory(2)));
-        assertThat(backup(BackupCreator.Options.DEFAULT).run().number()).isEqualTo(2);
+        assertThat(backup(Manifest.Scope.CLUSTER).run().number()).isEqualTo(2);
         restoresAsItIs();
     }
 
@@ -193,15 +186,15 @@ class BackupCreatorTest extends BackupFixture {
         source.fault = (partition, number) -> {
             throw new Killed();
         };
-        assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).isInstanceOf(Killed.class);
+        assertThatThrownBy(() -> backup(Manifest.Scope.CLUSTER).run()).isInstanceOf(Killed.class);
         source.fault = Source.NO_FAULT;
         dropTable("t");
         createTable("t", 2);
-        assertThatThrownBy(() -> backup(RESUME).run())
+        assertThatThrownBy(() -> backup(Manifest.Scope.CLUSTER).run(true))
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("leave out --resume to start a new backup");
         put("t", "new", "table");
-        assertThat(backup(BackupCreator.Options.DEFAULT).run().tables().get(0).partitions())
+        assertThat(backup(Manifest.Scope.CLUSTER).run().tables().get(0).partitions())
                 .isEqualTo(2);
         restoresAsItIs();
     }
@@ -211,14 +204,18 @@ class BackupCreatorTest extends BackupFixture {
         var repository = BackupRepository.in(root);
         for (int number = 1; number <= 8; number++) {
             put("t", "key-" + number, "changed");
-            var made = backup(new BackupCreator.Options(Manifest.Scope.CLUSTER, false, false, 3, true))
-                    .run();
+            var options = new ScheduledBackup.Options(Manifest.Scope.CLUSTER, false, false, 3, true);
+            var made = new ScheduledBackup(repository, source, options, now -> {}, warning -> {}).run();
             Retention.apply(repository, made, OptionalInt.of(3));
             assertThat(made.holdsAllData()).as("backup %d is full", number).isEqualTo(number % 3 == 1);
             var report = new BackupVerifier(repository, bytes -> {}).run();
             assertThat(report.problems()).isEmpty();
             assertThat(report.backups()).isBetween(Math.min(number, 3), 5);
         }
+        var oldest = repository.catalog().manifests().get(0);
+        assertThat(repository.log().list().first())
+                .isEqualTo(oldest.log().orElseThrow().start().group())
+                .isGreaterThan(1);
         restoresAsItIs();
     }
 
@@ -232,36 +229,36 @@ class BackupCreatorTest extends BackupFixture {
         var faulty = new BackupRepository((BackupStorage) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {BackupStorage.class}, losesRecords));
         assertThatThrownBy(
-                        new BackupCreator(faulty, source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})::run)
+                        new BackupCreator(faulty, source, Manifest.Scope.CLUSTER, now -> {}, trouble -> {})::run)
                 .isInstanceOf(BackupException.Corrupt.class);
         assertThat(BackupRepository.in(root).catalog().newest()).isZero();
     }
 
     @Test
-    void aRecreatedTableGetsAFullBackup() throws IOException {
-        backup(BackupCreator.Options.DEFAULT).run();
+    void aRecreatedTableIsFollowedFromItsFirstChange() throws IOException {
+        schedule(root);
         dropTable("t");
         createTable("t", 2);
         put("t", "new", "table");
-        assertThat(backup(BackupCreator.Options.DEFAULT).run().holdsAllData()).isTrue();
+        assertThat(schedule(root).holdsAllData()).isFalse();
         restoresAsItIs();
     }
 
     @Test
     void twoBackupsAtOnceInOneDirectoryAreRejected() {
         source.fault = (partition, number) -> assertThatThrownBy(
-                        () -> backup(BackupCreator.Options.DEFAULT).run())
+                        () -> backup(Manifest.Scope.CLUSTER).run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("another backup is being made");
         assertThat(org.assertj.core.api.Assertions.catchThrowable(
-                        () -> backup(BackupCreator.Options.DEFAULT).run()))
+                        () -> backup(Manifest.Scope.CLUSTER).run()))
                 .isNull();
     }
 
     @Test
     void aTableWithDataIsOverwrittenOnlyOnRequest() throws IOException {
         source.replicas = 3;
-        backup(BackupCreator.Options.DEFAULT).run();
+        backup(Manifest.Scope.CLUSTER).run();
         var before = content("t");
         put("t", "later", "x");
         assertThatThrownBy(() -> restore(Optional.empty(), false))
@@ -284,7 +281,7 @@ class BackupCreatorTest extends BackupFixture {
     void valuesThatAreLargerThanTheTableNowAcceptsAreRestored() throws IOException {
         put("t", "large", "x".repeat(100));
         alterTable("t", TableOptions.newBuilder().setMaxValueBytes(50));
-        backup(BackupCreator.Options.DEFAULT).run();
+        backup(Manifest.Scope.CLUSTER).run();
         var before = content("t");
 
         restore(Optional.of("copy"), false);
@@ -313,11 +310,11 @@ class BackupCreatorTest extends BackupFixture {
 
     @Test
     void anUnknownTableIsNamed() throws IOException {
-        assertThatThrownBy(() -> backup(BackupCreator.Options.of(Manifest.Scope.of("nope")))
+        assertThatThrownBy(() -> backup(Manifest.Scope.of("nope"))
                         .run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("'nope'");
-        backup(BackupCreator.Options.DEFAULT).run();
+        backup(Manifest.Scope.CLUSTER).run();
         var options = new Restore.Options(
                 Manifest.Scope.of("nope"),
                 Optional.empty(),

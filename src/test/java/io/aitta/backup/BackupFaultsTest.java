@@ -155,23 +155,57 @@ class BackupFaultsTest {
     }
 
     @Test
-    void aWrongClockBetweenScheduledBackupsIsAnErrorThatNamesThem() throws IOException {
-        world.backUp(true, false);
+    void aWrongClockBetweenScheduledBackupsIsAnErrorThatNamesTheCandidates() throws IOException {
+        world.backUp(false, false);
+        var first = world.node.content();
         world.node.write("a", "misdated", "value", world.clockMillis() + DAY);
         var second = write("second", 1);
         String near = now();
         world.pass(HOUR);
         world.backUp(false, false);
-        world.pass(HOUR);
+        world.pass(2 * HOUR);
         String later = now();
         world.pass(HOUR);
         world.backUp(false, false);
 
         assertThat(restored(later)).isEqualTo(second);
-        assertThat(advice(near, "a wrong clock has dated changes")).containsExactly("1", "2");
+        var candidates = advice(near, "a wrong clock has dated changes");
+        assertThat(restored(candidates.get(0))).isEqualTo(first);
+        assertThat(restored(candidates.get(1))).isEqualTo(second);
         world.clockErrorMillis = -2 * HOUR;
         world.backUp(false, false);
-        assertThat(advice(later, "is ambiguous")).containsExactly("3", "4");
+        var third = write("third", 1);
+        world.pass(2 * HOUR);
+        world.backUp(false, false);
+        candidates = advice(later, "2 times");
+        assertThat(restored(candidates.get(0))).isEqualTo(second);
+        assertThat(restored(candidates.get(1))).isEqualTo(third);
+    }
+
+    @Test
+    void aScheduledBackupFailsWhileATableCannotBeReadAndTheNextOneContinues() throws IOException {
+        world.backUp(false, false);
+        var now = write("new", 3);
+        world.timesOut = request -> true;
+        assertThatThrownBy(() -> world.backUp(false, false)).hasMessageContaining("The next backup continues here");
+        world.timesOut = request -> false;
+        assertThat(world.backUp(false, false).holdsAllData()).isFalse();
+        assertThat(restored("2")).isEqualTo(now);
+    }
+
+    @Test
+    void anIncrementalBackupWhoseBatchIsLostNamesTheFullOne() throws IOException {
+        world.backUp(false, false);
+        var first = world.node.content();
+        var now = write("new", 3);
+        world.backUp(false, false);
+        world.storage.files.remove(world.storage.files.lowerKey("log/tail0"));
+
+        assertThat(world.verify()).singleElement().asString().contains("backup 2 cannot be restored");
+        assertThat(restored(advice("2", "backup 2 cannot be restored").get(0))).isEqualTo(first);
+        assertThat(restored(advice("", "the log has lost").get(0))).isEqualTo(first);
+        assertThat(world.backUp(false, false).holdsAllData()).isTrue();
+        assertThat(restored("")).isEqualTo(now);
     }
 
     /** The new history is shorter than the one that was shipped, as long, or longer. */
@@ -226,7 +260,7 @@ class BackupFaultsTest {
         follow();
         var snapshot = world.node.copy();
         write("undone", 5);
-        world.backUp(true, false);
+        world.backUpBeside(false);
         putBack(snapshot);
         var now = write("new", 10);
         backup = world.start();
@@ -353,7 +387,7 @@ class BackupFaultsTest {
         follow();
         write("logged", 3);
         world.node.writeOnlyToStore("a", "old0", "not in the binlog");
-        world.backUp(true, false);
+        world.backUpBeside(false);
         assertThat(drill().skipped()).singleElement().asString().contains("has not caught up yet");
         shipAndMaintain();
 

@@ -68,6 +68,12 @@ public abstract class BackupFixture extends SingleNodeFixture {
         /** How far the cluster's clock seems to be ahead of this machine's. */
         volatile Duration clockAhead = Duration.ZERO;
 
+        /** The binlogs lose their changes, and keep those after the next read of rows. */
+        void trimOnce() {
+            hasTrimmedChanges = true;
+            beforeRead = request -> hasTrimmedChanges &= request.hasAfter();
+        }
+
         @Override
         public Instant now() {
             return node.now().plus(clockAhead);
@@ -132,6 +138,12 @@ public abstract class BackupFixture extends SingleNodeFixture {
                 method.getName().equals("now") ? target.now().plus(ahead) : method.invoke(target, arguments);
         return (RestoreTarget)
                 Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RestoreTarget.class}, handler);
+    }
+
+    /** One run of 'backup create'. */
+    protected Backup schedule(Path root) throws IOException {
+        var options = ScheduledBackup.Options.of(Manifest.Scope.CLUSTER);
+        return new ScheduledBackup(BackupRepository.in(root), source, options, now -> {}, warning -> {}).run();
     }
 
     /** The directory of the run that has made, or is making, this backup. */

@@ -75,7 +75,9 @@ class BackupPropertyTest extends BackupFixture {
                 }
             }
             backups.add(content("t"));
-            source.hasTrimmedChanges = trims && backups.size() == 2;
+            if (trims && backups.size() == 2) {
+                source.trimOnce();
+            }
             backup();
         }
         assertThat(new BackupVerifier(BackupRepository.in(root), bytes -> {})
@@ -102,12 +104,11 @@ class BackupPropertyTest extends BackupFixture {
         put("t", "a", "2");
         long between = pointInTime();
         put("t", "a", "3");
-        source.hasTrimmedChanges = true;
+        source.trimOnce();
         backup();
         assertThatThrownBy(() -> restored(OptionalInt.empty(), OptionalLong.of(between), 2))
                 .isInstanceOf(BackupException.class)
-                .hasMessageContaining("between backup 1")
-                .hasMessageContaining("partition");
+                .hasMessageContainingAll("cannot be restored", "--until NUMBER");
     }
 
     /** The topology that the backup has fetched is outdated when the partitions are read. */
@@ -117,7 +118,9 @@ class BackupPropertyTest extends BackupFixture {
         for (int goal : List.of(4, 14)) {
             var isDue = new AtomicBoolean(true);
             source.fault = (partition, number) -> {
-                if (partition == 0 && isDue.getAndSet(false)) {
+                // The first run is to meet the split in its full backup, and the second one in the log.
+                boolean isFull = Thread.currentThread().getName().equals("aitta-backup");
+                if (partition == 0 && isFull == (goal == 4) && isDue.getAndSet(false)) {
                     splitTable("t", goal);
                     table.deleteRange(KeyRange.between(
                                     ByteString.copyFromUtf8("key-1"), ByteString.copyFromUtf8("key-2")))
@@ -125,11 +128,11 @@ class BackupPropertyTest extends BackupFixture {
                     throw new AittaException.Unavailable(ErrorReason.NO_PRIMARY, "read it again");
                 }
             };
-            assertThat(filesOf(backup())).allMatch(file -> file.holdsAllData() == (goal == 4));
+            assertThat(backup().holdsAllData()).isEqualTo(goal == 4);
             assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).containsAllEntriesOf(content("t"));
             IntStream.range(10, 30).forEach(i -> put("t", "key-" + i, "new"));
         }
-        assertThat(filesOf(backup())).hasSize(14).noneMatch(Manifest.PartitionFile::holdsAllData);
+        assertThat(((Increment) backup()).tables()).singleElement().matches(last -> last.partitions() == 14);
         assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).isEqualTo(content("t"));
     }
 
@@ -198,20 +201,12 @@ class BackupPropertyTest extends BackupFixture {
         return millis;
     }
 
-    private List<Manifest.PartitionFile> filesOf(Manifest backup) {
-        return backup.table("t", target.table("t").orElseThrow().getCreatedEpoch())
-                .orElseThrow()
-                .files();
-    }
-
     private int partitions() {
         return target.table("t").orElseThrow().getPartitions();
     }
 
-    private Manifest backup() throws IOException {
-        return new BackupCreator(
-                        BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
-                .run();
+    private Backup backup() throws IOException {
+        return schedule(root);
     }
 
     /** Returns what is left of the content at the time of a restore. */

@@ -141,7 +141,7 @@ final class BackupSimulation implements AutoCloseable {
             case 0, 1, 2, 3 -> ship();
             case 4, 5, 6 -> withFaults("ship", false, () -> world.ship(process));
             case 7 -> withFaults("merge", true, () -> maintain(process));
-            case 8 -> withFaults("backup create", true, () -> world.backUp(random.nextBoolean(), random.nextBoolean()));
+            case 8 -> withFaults("backup create", true, () -> world.backUpBeside(random.nextBoolean()));
             case 9 -> killAndStart();
             case 10 -> changeTables();
             case 11 -> split();
@@ -444,7 +444,7 @@ final class BackupSimulation implements AutoCloseable {
             maintain(process);
         }
         if (needsOperator) {
-            world.backUp(true, false);
+            world.backUpBeside(false);
             needsOperator = false;
         }
         hasRolledBack = false;
@@ -623,7 +623,7 @@ final class BackupSimulation implements AutoCloseable {
             if (bug == Bug.BINLOG_LACKS_A_WRITE) {
                 world.node.writeOnlyToStore("a", key(), "value-" + values++);
             }
-            world.backUp(true, false);
+            world.backUpBeside(false);
             write(10);
             ship();
         }

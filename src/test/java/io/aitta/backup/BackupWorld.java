@@ -57,6 +57,9 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     /** Whether the backup's own clock jumps with that of the cluster, so that it cannot notice the jump. */
     volatile boolean lacksMonotonicClock;
 
+    /** Whether 'backup create' runs. It waits in a loop of its own, so each of its rounds takes time. */
+    private volatile boolean isScheduled;
+
     private final List<ContinuousBackup> processes = new ArrayList<>();
 
     BackupWorld(Path temporary) {
@@ -93,10 +96,26 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     }
 
     /** A run of 'backup create', in segments of a few rows. */
-    Manifest backUp(boolean full, boolean resume) throws IOException {
-        var options = new BackupCreator.Options(Scope.CLUSTER, full, resume, Integer.MAX_VALUE, false);
-        return new BackupCreator(repository, this, options, now -> {}, note -> {}, PartitionBackup.Timeout.NORMAL, 60)
-                .run();
+    Backup backUp(boolean full, boolean resume) throws IOException {
+        return backUp(new ScheduledBackup.Options(Scope.CLUSTER, full, resume, Integer.MAX_VALUE, true));
+    }
+
+    Backup backUp(ScheduledBackup.Options options) throws IOException {
+        var progress = new BackupProgress(now -> {}, events::note);
+        var timeout = new PartitionBackup.Timeout(Duration.ofSeconds(10), Duration.ofMinutes(2), Duration.ZERO);
+        isScheduled = true;
+        try {
+            return new ScheduledBackup(repository, this, options, progress, timeout, 60, tuning).run();
+        } finally {
+            isScheduled = false;
+        }
+    }
+
+    /** A full backup beside the log, as 'backup create' makes it while another process has the log's lock. */
+    Manifest backUpBeside(boolean resume) throws IOException {
+        var progress = new BackupProgress(now -> {}, events::note);
+        return new BackupCreator(repository, this, Scope.CLUSTER, progress, PartitionBackup.Timeout.NORMAL, 60)
+                .run(resume);
     }
 
     List<String> verify() throws IOException {
@@ -135,6 +154,7 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     @Override
     public Instant now() {
         step.run();
+        pass(isScheduled ? 1_000 : 0);
         return Instant.ofEpochMilli(clockMillis());
     }
 

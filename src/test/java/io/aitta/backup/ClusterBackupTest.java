@@ -99,11 +99,10 @@ class ClusterBackupTest {
                 builder.set("aitta.node.force-new-cluster", "on").start().awaitReady(TIMEOUT)) {
             assertThat(dir.resolve("data/force-new-cluster.txt")).exists();
             run(node, "table create later");
-            assertThat(as(admin, node, "restore " + backups + " --overwrite").err())
-                    .contains("backup 2 has only the table 'default'");
 
-            var restored = as(admin, node, "restore " + backups + " --overwrite --until 1");
+            var restored = as(admin, node, "restore " + backups + " --overwrite");
 
+            assertThat(restored.out()).as("the newest backup has only one table").contains("from backup 1");
             assertThat(restored.err()).contains("users are not restored into their own cluster");
             assertThat(run(node, "get greeting")).isEqualTo("hello\n");
             assertThat(run(node, "user list")).doesNotContain("app");

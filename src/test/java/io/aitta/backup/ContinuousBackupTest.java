@@ -246,7 +246,7 @@ class ContinuousBackupTest extends BackupFixture {
                     new BackupCreator(
                                     BackupRepository.in(root),
                                     source,
-                                    BackupCreator.Options.DEFAULT,
+                                    Scope.CLUSTER,
                                     now -> {},
                                     notes::add)
                             .run();
@@ -424,7 +424,7 @@ class ContinuousBackupTest extends BackupFixture {
         assertThat(reports).singleElement().matches(report -> report.getNumber() == 2 && report.getContinuous());
         assertThat(json("show", "").get("ranges")).hasSize(2);
         assertThat(json("show", "-t u").get("ranges")).hasSize(1);
-        assertThat(restore("t", inGap).err()).contains("cannot be restored. The continuous backup has ", ", and ");
+        assertThat(restore("t", inGap).err()).contains("cannot be restored. The log has ", ", and ");
         assertThat(restored("t", beforeGap)).isEqualTo(shipped);
         assertThat(restored("t", afterGap)).isEqualTo(content("t"));
     }

@@ -90,7 +90,7 @@ class S3BackupTest extends BackupFixture {
         }
         assertThat(succeeds("backup list " + url)).matches("NUMBER.*\n *3 .*whole.*\n *4 .*changes.*\n");
         assertThat(s3.keys(prefix))
-                .allMatch(key -> key.matches(prefix + "(00000[34].*|notes.txt)"))
+                .allMatch(key -> key.matches(prefix + "(00000[34].*|log/.*|notes.txt)"))
                 .contains(prefix + "notes.txt");
         assertThat(succeeds("backup verify " + url)).contains("2 backups", "no corruption found");
         restoresAsItIs();
@@ -115,7 +115,7 @@ class S3BackupTest extends BackupFixture {
         }
         assertThat(target.table("copy")).isEmpty();
 
-        assertThat(shell().runLine("backup create " + url + " -t t").err()).contains(key, "is backed up in full");
+        assertThat(shell().runLine("backup create " + url + " -t t").err()).contains(key, "this backup is a full one");
         restoresAsItIs();
     }
 
@@ -183,7 +183,7 @@ class S3BackupTest extends BackupFixture {
             new BackupCreator(
                             new BackupRepository(S3Storage.open(arguments[1], System.getenv())),
                             BackupSource.of(client, Duration.ofSeconds(60)),
-                            BackupCreator.Options.of(Manifest.Scope.of("t")),
+                            Manifest.Scope.of("t"),
                             now -> {
                                 if (now.bytes() > S3Storage.PART_BYTES + 100) {
                                     Runtime.getRuntime().halt(KILLED);
@@ -246,7 +246,7 @@ class S3BackupTest extends BackupFixture {
         };
         try (var backups = new BackupRepository(S3Storage.open(url, s3.environment()))) {
             var slower = new BackupCreator(
-                    backups, source, BackupCreator.Options.of(Manifest.Scope.of("t")), now -> {}, warning -> {});
+                    backups, source, Manifest.Scope.of("t"), now -> {}, warning -> {});
             assertThatThrownBy(slower::run).hasMessageContaining("at the same time, and completed first");
         }
         assertThat(succeeds("backup verify " + url)).contains("1 backup,", "no corruption found");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Segment;
 import io.aitta.backup.restore.Restore;
@@ -48,8 +49,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SegmentedBackupTest extends BackupFixture {
     private static final int KEYS = 24;
     private static final int SMALL_SEGMENT_BYTES = 120;
-    private static final BackupCreator.Options RESUME =
-            new BackupCreator.Options(Manifest.Scope.of("t"), false, true, Integer.MAX_VALUE, true);
+    private static final Tuning SMALL = new Tuning(SMALL_SEGMENT_BYTES, Duration.ofHours(1), 1 << 20, Duration.ZERO, 64);
 
     private final EveryType redis = new EveryType(aitta.redisAddress());
     private final List<ReadPartitionRequest> requests = new CopyOnWriteArrayList<>();
@@ -84,6 +84,7 @@ class SegmentedBackupTest extends BackupFixture {
     void aBackupResumedUnderWritesRestoresTheStateOfItsLastSnapshot(long seed) throws IOException {
         var random = new Random(seed);
         write(random, 4 * KEYS);
+        startLog();
         var atLastSnapshot = new AtomicReference<Map<String, Object>>();
         source.beforeRead = request -> {
             requests.add(request);
@@ -115,7 +116,7 @@ class SegmentedBackupTest extends BackupFixture {
         source.beforeRead = request -> {};
         source.fault = Source.NO_FAULT;
         var latest = redis.content();
-        assertThat(backUp(source, SMALL_SEGMENT_BYTES).holdsAllData()).isFalse();
+        assertThat(schedule().holdsAllData()).isFalse();
         assertThat(restored(temporary)).isEqualTo(latest);
     }
 
@@ -137,9 +138,8 @@ class SegmentedBackupTest extends BackupFixture {
                 writeMixed(random, 8);
                 atLastSnapshot.set(contentOf(redis));
             };
-            var full = new BackupCreator.Options(Manifest.Scope.of("t"), true, false, Integer.MAX_VALUE, true);
 
-            backUp(source, full, 2 * SMALL_SEGMENT_BYTES);
+            backUp(source, 2 * SMALL_SEGMENT_BYTES);
 
             assertThat(snapshots).hasValueGreaterThan(3);
             assertThat(restored(temporary, SegmentedBackupTest::contentOf)).isEqualTo(atLastSnapshot.get());
@@ -207,7 +207,7 @@ class SegmentedBackupTest extends BackupFixture {
     void aBackupContinuesAfterItsNodeWasRestarted(@TempDir Path data) throws IOException {
         var builder = AittaNode.builder().dataDir(data).set("aitta.table.default-replicas", "1");
         var entries = IntStream.range(0, 40).boxed().collect(Collectors.toMap(i -> "key-" + i, i -> "old"));
-        var options = new BackupCreator.Options(Manifest.Scope.of("default"), false, true, Integer.MAX_VALUE, true);
+        var scope = Manifest.Scope.of("default");
         try (var node = builder.start().awaitReady(Duration.ofMinutes(2));
                 var client = clientOf(node)) {
             client.table("default").multiSet(entries).await();
@@ -216,7 +216,7 @@ class SegmentedBackupTest extends BackupFixture {
                     throw new Killed();
                 }
             };
-            assertThatThrownBy(() -> backUp(BackupSource.of(client, TIMEOUT), options, 100))
+            assertThatThrownBy(() -> backUp(BackupSource.of(client, TIMEOUT), scope, 100))
                     .isInstanceOf(Killed.class);
             entries.replaceAll((key, value) -> "new");
             client.table("default").multiSet(entries).await();
@@ -224,7 +224,7 @@ class SegmentedBackupTest extends BackupFixture {
         listener = now -> {};
         try (var node = builder.start().awaitReady(Duration.ofMinutes(2));
                 var client = clientOf(node)) {
-            var file = fileOf(backUp(BackupSource.of(client, TIMEOUT), options, 100));
+            var file = fileOf(backUp(BackupSource.of(client, TIMEOUT), scope, 100));
             assertThat(file.segments().get(0).number()).as("the first segment").isZero();
         }
         new Restore(BackupRepository.in(root), target, restoreOptions("default", temporary), now -> {}).run();
@@ -256,20 +256,20 @@ class SegmentedBackupTest extends BackupFixture {
     @Test
     void anIncrementalBackupResumesAndCompletesAlthoughWritesOutpaceIt() throws IOException {
         var random = new Random(5);
-        backUp(source, SMALL_SEGMENT_BYTES);
+        schedule();
         write(random, KEYS);
-        var atStart = redis.content();
+        redis.run("SET last acknowledged");
         var reads = new AtomicInteger();
         source.beforeRead = request -> {
             if (reads.incrementAndGet() == 3) {
                 throw new Killed();
             }
-            write(random, reads.get() == 1 ? 0 : 8);
+            IntStream.range(0, 8).forEach(i -> put("t", "outpacing", "x".repeat(SMALL_SEGMENT_BYTES / 4)));
         };
-        assertThatThrownBy(() -> backUp(source, SMALL_SEGMENT_BYTES)).isInstanceOf(Killed.class);
-        var file = fileOf(backUp(source, SMALL_SEGMENT_BYTES));
-        assertThat(file.segments()).hasSize(reads.get() - 1).allMatch(Segment::changes);
-        assertThat(restored(temporary)).isEqualTo(atStart);
+        var atStart = redis.content();
+        assertThatThrownBy(this::schedule).isInstanceOf(Killed.class);
+        assertThat(schedule().holdsAllData()).isFalse();
+        assertThat(restored(temporary)).containsAllEntriesOf(atStart).containsKey("outpacing");
     }
 
     @Test
@@ -355,13 +355,34 @@ class SegmentedBackupTest extends BackupFixture {
     }
 
     private Manifest backUp(BackupSource from, long segmentBytes) throws IOException {
-        return backUp(from, RESUME, segmentBytes);
+        return backUp(from, Manifest.Scope.of("t"), segmentBytes);
     }
 
-    private Manifest backUp(BackupSource from, BackupCreator.Options options, long segmentBytes) throws IOException {
+    private Manifest backUp(BackupSource from, Manifest.Scope scope, long segmentBytes) throws IOException {
         var timeout = new PartitionBackup.Timeout(TIMEOUT, TIMEOUT, Duration.ofMillis(1));
         var repository = BackupRepository.in(root);
-        return new BackupCreator(repository, from, options, listener, warnings::add, timeout, segmentBytes).run();
+        var progress = new BackupProgress(listener, warnings::add);
+        return new BackupCreator(repository, from, scope, progress, timeout, segmentBytes).run(true);
+    }
+
+    private void startLog() throws IOException {
+        try (var shipper =
+                new ChangeShipper(BackupRepository.in(root), source, Manifest.Scope.of("t"), SMALL, warnings::add)) {
+            shipper.ship();
+        }
+        requests.clear();
+    }
+
+    private Backup schedule() throws IOException {
+        return new ScheduledBackup(
+                        BackupRepository.in(root),
+                        source,
+                        ScheduledBackup.Options.of(Manifest.Scope.of("t")),
+                        new BackupProgress(listener, warnings::add),
+                        PartitionBackup.Timeout.NORMAL,
+                        SMALL_SEGMENT_BYTES,
+                        SMALL)
+                .run();
     }
 
     private static PartitionFile fileOf(Manifest backup) {

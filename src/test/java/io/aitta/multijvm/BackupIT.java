@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.Tier;
-import io.aitta.backup.BackupCreator;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupSource;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.RestorableRanges;
+import io.aitta.backup.ScheduledBackup;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -205,10 +205,10 @@ class BackupIT {
         var killed = new AtomicBoolean();
         var directory = BackupRepository.in(backups.resolve("shop"));
         long begun = System.nanoTime();
-        var backup = new BackupCreator(
+        var backup = new ScheduledBackup(
                 directory,
                 BackupSource.of(cluster.client(Duration.ofSeconds(10)), Duration.ofSeconds(10)),
-                BackupCreator.Options.DEFAULT,
+                ScheduledBackup.Options.of(Manifest.Scope.CLUSTER),
                 now -> {
                     if (now.events() > 1_000 && !killed.getAndSet(true)) {
                         assertThat(now.partitionsDone()).isLessThan(now.partitions());
@@ -230,7 +230,7 @@ class BackupIT {
     private void backUpWhatChanged(Cluster cluster) {
         var made = shell(cluster).runLine("--timeout 20s backup create " + backups.resolve("shop"));
         assertThat(made.status()).as(made.err()).isZero();
-        assertThat(made.out()).contains("backup 2").contains("keys and changes");
+        assertThat(made.out()).contains("backup 2").contains(" changes, ");
         stage.say("%s%s", made.err(), made.out().strip());
         var verified = shell(cluster).runLine("backup verify " + backups.resolve("shop"));
         assertThat(verified.out()).as(verified.err()).contains("2 backups", "no corruption found");

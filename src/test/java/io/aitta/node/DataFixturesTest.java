@@ -119,6 +119,9 @@ class DataFixturesTest {
             "SELECT split",
             "MGET " + join(40, i -> "k" + i));
 
+    /** The releases whose incremental backups have a format of their own, which is no longer restored. */
+    private static final List<String> HAVE_INCREMENTAL_FILES = List.of("0.1.0", "0.2.0");
+
     @TempDir
     Path dir;
 
@@ -143,21 +146,31 @@ class DataFixturesTest {
         Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
         try (var node = start(dir, dir.resolve("data"))) {
             run(dir, node, "backup verify " + backup);
-            run(dir, node, "restore " + backup);
+            if (!HAVE_INCREMENTAL_FILES.contains(release.getFileName().toString())) {
+                run(dir, node, "restore " + backup);
+            } else {
+                var rejected = new Shell(node.endpoint())
+                        .runLine("--timeout 2m --token-file " + dir.resolve("token") + " restore " + backup);
+                assertThat(rejected.status()).isEqualTo(3);
+                assertThat(rejected.err()).contains("'aitta restore' of release 0.2.0", "--until 1 restores the full");
+                run(dir, node, "restore " + backup + " --until 1");
+                send(node, LATER_WRITES);
+            }
             hasTheDataOf(release, node);
         }
     }
 
     @ParameterizedTest
     @MethodSource("io.aitta.ReleaseFixtures#all")
-    void anIncrementalBackupIsBasedOnTheBackup(Path release) throws IOException {
+    void incrementalBackupsContinueInTheLocation(Path release) throws IOException {
         Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
         try (var node = start(dir, unzip(supportedDataOf(release), dir.resolve("data")))) {
+            run(dir, node, "backup create " + backup);
             run(dir, node, "-t ordered set added afterwards");
             run(dir, node, "backup create " + backup);
         }
         try (var repository = BackupRepository.in(backup)) {
-            assertThat(repository.catalog().manifests()).hasSize(3).last().matches(last -> !last.holdsAllData());
+            assertThat(repository.catalog().backups()).hasSize(4).last().matches(last -> !last.holdsAllData());
         }
         try (var node = start(dir, dir.resolve("restored"))) {
             run(dir, node, "restore " + backup);

@@ -2,8 +2,8 @@ package io.aitta.backup.restore;
 
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupStorage;
 import io.aitta.backup.Manifest.Segment;
 import io.aitta.common.KeyHash;
@@ -14,7 +14,6 @@ import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -23,8 +22,8 @@ import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 
 /**
- * Computes the rows of a partition from a full backup, later incremental ones, and the log of a continuous backup. Keys
- * without changes stream from the full backup to the receiver. Only keys with changes, and hashes whose fields expire,
+ * Computes the rows of a partition from a full backup and the log. Keys without
+ * changes stream from the full backup to the receiver. Only keys with changes, and hashes whose fields expire,
  * are assembled in a temporary database on the local disk. For one use by one thread.
  */
 final class ChangeReplay {
@@ -46,19 +45,19 @@ final class ChangeReplay {
     /**
      * What is replayed.
      *
-     * @param slots files from before a split also have events of other slots, which are skipped
-     * @param links a full backup, followed by incremental ones. Empty for a table that only the log has
-     * @param logged the changes from the log of a continuous backup that follow those files; empty if no log is used
+     * @param slots the file and the log may also have events of other slots, which are skipped
+     * @param full the file of the full backup. Empty for a table that only the log has
+     * @param logged the changes from the log that follow that file; empty if no log is used
      * @param untilIndex changes with a higher log index are left out
      */
-    record Part(SlotRange slots, List<Link> links, Optional<ChangeSpool> logged, long untilIndex) {
+    record Part(SlotRange slots, Optional<BackupFile> full, Optional<ChangeSpool> logged, long untilIndex) {
         static final long ALL_CHANGES = Long.MAX_VALUE;
     }
 
     private final BackupStorage storage;
     private final Path temporary;
     private final SlotRange slots;
-    private final List<Link> links;
+    private final Optional<BackupFile> file;
     private final Optional<ChangeSpool> logged;
     private final long untilIndex;
     private final LongConsumer progress;
@@ -76,12 +75,12 @@ final class ChangeReplay {
         this.storage = storage;
         this.temporary = temporary;
         this.slots = part.slots();
-        this.links = part.links();
+        this.file = part.full();
         this.logged = part.logged();
         this.untilIndex = part.untilIndex();
         this.progress = progress;
-        long changesInFiles = links.stream()
-                .flatMap(link -> link.file().segments().stream())
+        long changesInFiles = file.stream()
+                .flatMap(stored -> stored.file().segments().stream())
                 .filter(Segment::changes)
                 .mapToLong(Segment::events)
                 .sum();
@@ -97,8 +96,8 @@ final class ChangeReplay {
                 // An unusable directory must fail the restore before the first row is written.
                 database();
             }
-            if (!links.isEmpty()) {
-                readFullBackup(rows);
+            if (file.isPresent()) {
+                readFullBackup(file.get(), rows);
             }
             forEachChange(progress, this::apply);
             if (database != null) {
@@ -111,11 +110,12 @@ final class ChangeReplay {
 
     /** Reads the changes that the restore needs, in their order. */
     private void forEachChange(LongConsumer bytesRead, Changes receiver) throws IOException, RocksDBException {
-        for (Link link : links) {
-            try (var changes = new SegmentEvents(storage, link, true, bytesRead)) {
+        if (file.isPresent()) {
+            BackupFile stored = file.get();
+            try (var changes = new SegmentEvents(storage, stored, true, bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
                     if (isWanted(change)) {
-                        receiver.accept(changes, change, hasSeveralSnapshots(link));
+                        receiver.accept(changes, change, hasSeveralSnapshots(stored));
                     }
                 }
             }
@@ -131,8 +131,7 @@ final class ChangeReplay {
         }
     }
 
-    private void readFullBackup(Rows rows) throws IOException, RocksDBException {
-        Link full = links.get(0);
+    private void readFullBackup(BackupFile full, Rows rows) throws IOException, RocksDBException {
         long elementsLeft = 0;
         try (var events = new SegmentEvents(storage, full, false, progress);
                 var collections = new UnchangedCollections(full)) {
@@ -187,8 +186,8 @@ final class ChangeReplay {
         return database;
     }
 
-    private void apply(Link link, EventReader source, Event event) throws IOException, RocksDBException {
-        apply(source, event, hasSeveralSnapshots(link));
+    private void apply(BackupFile stored, EventReader source, Event event) throws IOException, RocksDBException {
+        apply(source, event, hasSeveralSnapshots(stored));
     }
 
     private void apply(EventReader source, Event event, boolean mayLackKey) throws IOException, RocksDBException {
@@ -209,11 +208,11 @@ final class ChangeReplay {
     }
 
     /**
-     * Whether the link is a full backup that was read from several snapshots. Its rows may then be newer than some of
+     * Whether the file was read from several snapshots. Its rows may then be newer than some of
      * its changes, so a change may refer to a key that the rows lack, because a later change has deleted it.
      */
-    private static boolean hasSeveralSnapshots(Link link) {
-        return link.file().holdsAllData() && link.file().segments().size() > 1;
+    private static boolean hasSeveralSnapshots(BackupFile stored) {
+        return stored.file().segments().size() > 1;
     }
 
     /**
@@ -223,7 +222,7 @@ final class ChangeReplay {
      * key, and come from the main reader.
      */
     private final class UnchangedCollections implements AutoCloseable {
-        private final Link full;
+        private final BackupFile full;
         private final SegmentEvents events;
 
         /**
@@ -238,7 +237,7 @@ final class ChangeReplay {
         private boolean isExhausted;
         private long elements;
 
-        UnchangedCollections(Link full) {
+        UnchangedCollections(BackupFile full) {
             this.full = full;
             this.events = new SegmentEvents(storage, full, false, bytes -> progress.accept(0));
         }

@@ -1,7 +1,7 @@
 package io.aitta.backup.restore;
 
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.ChunkReader;
 import io.aitta.backup.ClusterData;
@@ -32,8 +32,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Restores tables to their state in a backup, at a time between two backups, or at a time in the log of a continuous
- * backup, and then scripts and users. {@link RestorePlanner} finds the files. The restore verifies them and checks the
+ * Restores tables to their state in a backup, or at a time in the log,
+ * and then scripts and users. {@link RestorePlanner} finds the files. The restore verifies them and checks the
  * target tables, and writes only if nothing is wrong. If it is to delete data, it also makes a dry run. After writing a
  * table, it counts the table's keys. Only {@link #stop} may be called from other threads.
  */
@@ -45,7 +45,7 @@ public final class Restore {
      *
      * @param as the new name of the table; only for a single table; empty to keep the name
      * @param number the number of the backup to restore; empty for the newest, or the one that {@code untilMillis}
-     *     needs. The log of a continuous backup is applied only if this is empty
+     *     needs. 
      * @param untilMillis the point in time to restore, in Unix milliseconds by the clocks of the cluster that was
      *     backed up; later changes are left out. Empty to restore all changes
      * @param batch with {@code untilMillis}, a batch of the log that says which occurrence of that time is meant, if the
@@ -125,11 +125,10 @@ public final class Restore {
      */
     private record Plan(TableBackup table, int partitions, String as, boolean exists, List<Part> parts) {
         /**
-         * The files that the table's restore reads. A file from before a split occurs once for each partition that
-         * needs it.
+         * The files that the table's restore reads. A file occurs once for each part that needs it.
          */
-        Stream<Link> files() {
-            return parts.stream().flatMap(part -> part.links().stream());
+        Stream<BackupFile> files() {
+            return parts.stream().flatMap(part -> part.full().stream());
         }
 
         /** The bytes that one pass reads. */
@@ -138,7 +137,7 @@ public final class Restore {
                     .flatMap(part -> part.logged().stream())
                     .mapToLong(ChangeSpool::bytes)
                     .sum();
-            return logged + files().mapToLong(link -> link.file().bytes()).sum();
+            return logged + files().mapToLong(stored -> stored.file().bytes()).sum();
         }
     }
 
@@ -295,15 +294,15 @@ public final class Restore {
     }
 
     private void verify(List<Plan> plans) throws IOException {
-        var files = new LinkedHashMap<String, Link>();
+        var files = new LinkedHashMap<String, BackupFile>();
         plans.stream()
                 .flatMap(Plan::files)
-                .forEach(link -> files.put(link.name(link.file().segments().get(0)), link));
+                .forEach(stored -> files.put(stored.name(stored.file().segments().get(0)), stored));
         begin(
                 Phase.VERIFY,
-                files.values().stream().mapToLong(link -> link.file().bytes()).sum());
-        for (Link link : files.values()) {
-            ChunkReader.verify(repository.storage(), link, this::advance);
+                files.values().stream().mapToLong(stored -> stored.file().bytes()).sum());
+        for (BackupFile stored : files.values()) {
+            ChunkReader.verify(repository.storage(), stored, this::advance);
         }
     }
 

@@ -1,12 +1,11 @@
 package io.aitta.backup.restore;
 
+import com.google.common.collect.Lists;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
-import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.backup.BackupChain;
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.LogBatch.Header;
@@ -120,7 +119,7 @@ public final class RestoreDrill {
         try (var staged = new StagedLog(base, base.scope(), end, temporary)) {
             staged.read(log, head, (done, total) -> progress.accept(0), header -> isEnough(staged, full, header));
             for (TableBackup table : full.tables()) {
-                compare(staged, new BackupChain(catalog.manifests()), base, full, table);
+                compare(staged, base, full, table);
             }
         } catch (BackupException.Forked fork) {
             skipped.add(fork.getMessage());
@@ -140,7 +139,7 @@ public final class RestoreDrill {
                         .isPresent());
     }
 
-    private void compare(StagedLog staged, BackupChain chain, Manifest base, Manifest full, TableBackup table)
+    private void compare(StagedLog staged, Manifest base, Manifest full, TableBackup table)
             throws IOException {
         var logged = staged.table(table).filter(found -> found.reaches(table));
         if (logged.isEmpty()) {
@@ -148,13 +147,13 @@ public final class RestoreDrill {
                     + base.number() + " to backup " + full.number() + ": it has a gap, or has not caught up yet");
             return;
         }
-        var parts = logged.get().parts(chain);
+        var parts = logged.get().parts();
         for (PartitionFile file : table.files()) {
-            var links = List.of(new Link(full.directory(), table, file));
-            Digest expected = digestOf(List.of(new Part(file.slots(), links, Optional.empty(), Part.ALL_CHANGES)));
+            var stored = Optional.of(new BackupFile(full.directory(), table, file));
+            Digest expected = digestOf(List.of(new Part(file.slots(), stored, Optional.empty(), Part.ALL_CHANGES)));
             Digest replayed = digestOf(parts.stream()
                     .flatMap(part -> part.slots().intersection(file.slots()).stream()
-                            .map(slots -> new Part(slots, part.links(), part.logged(), file.index())))
+                            .map(slots -> new Part(slots, part.full(), part.logged(), file.index())))
                     .toList());
             partitions++;
             keys += expected.keys;

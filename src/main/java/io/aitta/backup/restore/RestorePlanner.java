@@ -1,20 +1,19 @@
 package io.aitta.backup.restore;
 
 import com.google.common.collect.Lists;
-import io.aitta.backup.BackupChain;
-import io.aitta.backup.BackupChain.Link;
+import io.aitta.backup.Backup;
 import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupRepository.Catalog;
-import io.aitta.backup.ClockPeriod;
 import io.aitta.backup.ClusterData;
+import io.aitta.backup.Increment;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.RestorableRanges;
 import io.aitta.backup.restore.ChangeReplay.Part;
-import io.aitta.proto.v1.Event;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Instant;
@@ -42,7 +41,6 @@ final class RestorePlanner implements Closeable {
 
     private final BackupRepository repository;
     private final Catalog catalog;
-    private final BackupChain chain;
     private final Restore.Options options;
     private final StagedLog.Progress progress;
     private final Consumer<String> warnings;
@@ -58,7 +56,6 @@ final class RestorePlanner implements Closeable {
             throws IOException {
         this.repository = repository;
         this.catalog = repository.catalog();
-        this.chain = new BackupChain(catalog.manifests());
         this.options = options;
         this.progress = progress;
         this.warnings = warnings;
@@ -71,12 +68,12 @@ final class RestorePlanner implements Closeable {
      */
     Plan plan(Consumer<TableBackup> checkEarly) throws IOException {
         if (options.number().isPresent()) {
-            return fromBackups();
+            return numbered(options.number().getAsInt(), checkEarly);
         }
         var log = repository.log();
         var head = log.head(log.list());
         if (head.isEmpty()) {
-            return withoutLog();
+            return withoutLog(checkEarly);
         }
         if (options.untilMillis().isPresent()) {
             return toTime(head.get(), options.untilMillis().getAsLong(), checkEarly);
@@ -86,14 +83,46 @@ final class RestorePlanner implements Closeable {
                 : toNewest(head.get(), checkEarly);
     }
 
-    private Plan withoutLog() throws IOException {
-        if (options.batch().isPresent()) {
-            throw new BackupException("'" + repository.location() + "' has no log of a continuous backup, and so no"
-                    + " batch; choose a backup from 'aitta backup list' with --until NUMBER");
+    private Plan numbered(int number, Consumer<TableBackup> checkEarly) throws IOException {
+        Backup backup = catalog.backup(number)
+                .orElseThrow(() -> new BackupException(
+                        "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
+                                + repository.location() + "'"));
+        if (!(backup instanceof Increment increment)) {
+            return alone((Manifest) backup);
         }
-        Plan plan = fromBackups();
+        if (catalog.backup(increment.base()).isEmpty()) {
+            throw new BackupException.Corrupt("backup " + number + " needs the data of backup " + increment.base()
+                    + ", which is missing" + adviceOfFullBackupBefore(increment));
+        }
+        var log = repository.log();
+        var listing = log.list();
+        try {
+            log.checkHas(listing, increment);
+        } catch (BackupException.Corrupt corrupt) {
+            throw new BackupException.Corrupt(corrupt.getMessage() + adviceOfFullBackupBefore(increment));
+        }
+        var head = log.head(listing).orElseThrow();
+        return withLog(head, new LogEnd.AtBatch(increment.batch()), base -> base.number() < number, checkEarly);
+    }
+
+    private String adviceOfFullBackupBefore(Backup backup) {
+        return catalog.fullBackups(backup.scope()).stream()
+                .filter(full -> full.number() < backup.number())
+                .reduce((older, newer) -> newer)
+                .map(full -> "; --until " + full.number() + " restores the full backup before it")
+                .orElse("");
+    }
+
+    private Plan withoutLog(Consumer<TableBackup> checkEarly) throws IOException {
+        if (catalog.newest() > 0 && (options.batch().isPresent() || options.untilMillis().isPresent())) {
+            throw new BackupException("'" + repository.location() + "' has no log of changes, so it has no other states"
+                    + " than its backups. Choose one from 'aitta backup list' with --until NUMBER. Release 0.2.0"
+                    + " restores a time between its own incremental backups");
+        }
+        Plan plan = numbered(catalog.newest(), checkEarly);
         if (plan.backup().log().isPresent()) {
-            warnings.accept("the log of the continuous backup is missing, and with it all changes after backup "
+            warnings.accept("the log is missing, and with it all changes after backup "
                     + plan.backup().number());
         }
         return plan;
@@ -102,24 +131,33 @@ final class RestorePlanner implements Closeable {
     private Plan toNewest(Head head, Consumer<TableBackup> checkEarly) throws IOException {
         long last = head.listing().last();
         var bases = RestorableRanges.basesOf(head, catalog);
-        // A backup with another scope than the log's cannot be rolled forward, so it wins only if it is newer.
-        boolean isOvertaken = catalog.manifests().stream()
+        // A backup that the log does not continue wins only if it is newer than the log.
+        var overtaking = catalog.manifests().stream()
                 .filter(backup -> backup.scope().covers(options.scope()) && !bases.contains(backup))
-                .anyMatch(backup -> backup.log()
-                        .map(span -> span.start().batch() >= last)
-                        .orElseGet(() -> backup.startedMillis() >= head.newest().readMillis()));
-        if (bases.isEmpty() || isOvertaken) {
-            return fromBackups();
+                .filter(backup -> !head.checkpoint().scope().covers(options.scope())
+                        || backup.log()
+                                .map(span -> span.start().batch() >= last)
+                                .orElseGet(() -> backup.startedMillis() >= head.newest().readMillis()))
+                .filter(backup -> bases.stream()
+                        .noneMatch(base -> base.number() > backup.number() && base.scope().covers(options.scope())))
+                .reduce((older, newer) -> newer);
+        if (bases.isEmpty() || overtaking.isPresent()) {
+            return numbered(bases.isEmpty() ? catalog.newest() : overtaking.get().number(), checkEarly);
         }
         Manifest newest = bases.get(bases.size() - 1);
-        if (newest.log().filter(span -> span.end().batch() > last).isPresent()) {
-            throw new BackupException.Corrupt("the log has lost its batches after " + last + ", which backup "
-                    + newest.number() + " has seen; --until " + newest.number() + " restores that backup alone");
+        if (catalog.lastNamedBatch() > last) {
+            throw new BackupException.Corrupt("the log has lost its batches after " + last + ", which a backup has"
+                    + " seen; --until " + newest.number() + " restores the newest full backup alone");
         }
         catalog.unreadable()
                 .tailMap(newest.number())
                 .values()
-                .forEach(corrupt -> warnings.accept(corrupt.getMessage() + "; an earlier backup is used"));
+                .forEach(corrupt -> warnings.accept(corrupt.getMessage() + "; an earlier backup and the log are used"));
+        for (Increment increment : catalog.increments()) {
+            if (increment.batch() == last && increment.base() == newest.number()) {
+                return numbered(increment.number(), checkEarly);
+            }
+        }
         return withLog(head, new LogEnd.AtBatch(last), backup -> true, checkEarly);
     }
 
@@ -138,28 +176,16 @@ final class RestorePlanner implements Closeable {
                 .table()
                 .map(head.checkpoint().scope()::includes)
                 .orElse(true);
-        if (!isLogged) {
-            return fromBackups();
-        }
-        var ranges = RestorableRanges.of(head, catalog, options.scope()).ranges();
+        var ranges = isLogged
+                ? RestorableRanges.of(head, catalog, options.scope()).ranges()
+                : List.<RestorableRanges.Range>of();
         if (LogEnd.find(head, ranges, millis, options.batch()).orElse(null) instanceof LogEnd.AtTime end) {
             return withLog(head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
         }
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
-        String problem = Instant.ofEpochMilli(millis) + " cannot be restored. The continuous backup has "
-                + (times.isEmpty() ? "no time yet" : String.join(", and ", times));
-        // Numbered backups know less than the log about gaps and wrong clocks, so they only serve for other times.
-        var periods = ClockPeriod.of(head);
-        if (periods.size() > 1 || periods.get(0).hasTime(millis)) {
-            throw new BackupException(problem);
-        }
-        try {
-            return fromBackups();
-        } catch (BackupException e) {
-            throw e instanceof BackupException.Corrupt
-                    ? e
-                    : new BackupException(problem + ". Of the numbered backups, " + e.getMessage(), e);
-        }
+        throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "
+                + (times.isEmpty() ? "no time yet" : String.join(", and ", times))
+                + ". Choose such a time, or a backup from 'aitta backup list' with --until NUMBER");
     }
 
     /** Rolls the newest backup forward that was complete before {@code end}, and is of the log's history. */
@@ -181,7 +207,7 @@ final class RestorePlanner implements Closeable {
         }
         throw new BackupException(
                 forks.isEmpty()
-                        ? "no backup was complete before batch " + end.lastBatch()
+                        ? "there is no full backup from before batch " + end.lastBatch()
                                 + "; choose a backup from 'aitta backup list' with --until NUMBER"
                         : forks.get(0) + "; --until "
                                 + bases.get(bases.size() - 1).number() + " restores that backup alone");
@@ -201,10 +227,10 @@ final class RestorePlanner implements Closeable {
         log.read(repository.log(), head, progress, header -> false);
         log.checkComplete(warnings);
         var tables = log.tables().stream()
-                .map(table -> new TablePlan(table.definition(), table.partitions(), table.parts(chain)))
+                .map(table -> new TablePlan(table.definition(), table.partitions(), table.parts()))
                 .toList();
         if (tables.isEmpty()) {
-            throw new BackupException("the continuous backup has " + noTable() + " at "
+            throw new BackupException("the log has " + noTable() + " at "
                     + (end instanceof LogEnd.AtTime time
                             ? Instant.ofEpochMilli(time.millis())
                             : "batch " + end.lastBatch())
@@ -213,72 +239,29 @@ final class RestorePlanner implements Closeable {
         return new Plan(base, log.completeUntil(), tables, log.clusterData());
     }
 
-    private Plan fromBackups() throws IOException {
-        Manifest manifest = manifest();
-        rejectIfPartial(manifest);
+    /** Restores a full backup without the log. */
+    private Plan alone(Manifest backup) {
+        rejectIfPartial(backup);
         var tables = new ArrayList<TablePlan>();
-        for (TableBackup table : tablesOf(manifest)) {
-            var parts = new ArrayList<Part>();
-            for (var file : table.files()) {
-                var links =
-                        chain.until(manifest, table, file, options.untilMillis().orElse(Long.MAX_VALUE));
-                parts.add(new Part(file.slots(), links, Optional.empty(), lastIndex(links)));
+        for (TableBackup table : tablesOf(backup)) {
+            if (!table.files().stream().allMatch(Manifest.PartitionFile::holdsAllData)) {
+                throw new BackupException("backup " + backup.number() + " is an incremental backup of release 0.2.0 or"
+                        + " earlier. Restore it with the 'aitta restore' of release 0.2.0, which works with this"
+                        + " cluster" + adviceOfFullBackupBefore(backup));
             }
+            var parts = table.files().stream()
+                    .map(file -> new Part(
+                            file.slots(),
+                            Optional.of(new BackupFile(backup.directory(), table, file)),
+                            Optional.empty(),
+                            Part.ALL_CHANGES))
+                    .toList();
             tables.add(new TablePlan(table, table.partitions(), parts));
         }
         if (tables.isEmpty()) {
-            throw new BackupException("backup " + manifest.number() + " holds " + noTable());
+            throw new BackupException("backup " + backup.number() + " holds " + noTable());
         }
-        return new Plan(manifest, 0, tables, Optional.empty());
-    }
-
-    /** The log index of the last change before the wanted time, in a full backup and its incremental ones. */
-    private long lastIndex(List<Link> links) throws IOException {
-        if (options.untilMillis().isEmpty()) {
-            return Part.ALL_CHANGES;
-        }
-        long millis = options.untilMillis().getAsLong();
-        var cut = new TimeCut(millis);
-        long lastIndex = Part.ALL_CHANGES;
-        Manifest before = chain.backupOf(links.get(0));
-        for (int i = 1; i < links.size(); i++) {
-            Manifest backup = chain.backupOf(links.get(i));
-            Manifest base = chain.backupOf(links.get(i - 1));
-            // The first file of a child is based on a file of the same backup.
-            before = base.number() < backup.number() ? base : before;
-            var window = new TimeCut.Window(
-                    before.startedMillis(),
-                    backup.completedMillis(),
-                    before.startedMillis() <= backup.completedMillis() + ClockPeriod.TOLERANCE_MILLIS);
-            if (window.toMillis() + ClockPeriod.TOLERANCE_MILLIS <= millis && lastIndex == Part.ALL_CHANGES) {
-                continue;
-            }
-            // The parent's changes after a split are not those of the child.
-            long end = i + 1 < links.size() ? links.get(i + 1).file().afterIndex() : Long.MAX_VALUE;
-            try (var changes = new SegmentEvents(repository.storage(), links.get(i), true, bytes -> {})) {
-                for (Event change = changes.next(); change != null && change.getIndex() <= end; change = changes.next()) {
-                    var side = cut.next(change, window);
-                    if (side == TimeCut.Side.UNKNOWN) {
-                        throw new BackupException("a wrong clock has dated changes in backup " + backup.number()
-                                + ", so it is unknown which of them came before " + Instant.ofEpochMilli(millis)
-                                + ". Give --until " + before.number() + ", or --until " + backup.number());
-                    }
-                    lastIndex = side == TimeCut.Side.AFTER ? Math.min(lastIndex, change.getIndex() - 1) : lastIndex;
-                }
-            }
-        }
-        return lastIndex;
-    }
-
-    private Manifest manifest() {
-        if (options.untilMillis().isPresent() && !catalog.manifests().isEmpty()) {
-            return chain.until(options.untilMillis().getAsLong());
-        }
-        int number = options.number().orElse(catalog.newest());
-        return catalog.manifest(number)
-                .orElseThrow(() -> new BackupException(
-                        "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
-                                + repository.location() + "'"));
+        return new Plan(backup, 0, tables, Optional.empty());
     }
 
     /**

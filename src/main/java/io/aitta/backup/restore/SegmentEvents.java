@@ -1,7 +1,7 @@
 package io.aitta.backup.restore;
 
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupStorage;
 import io.aitta.backup.ChunkReader;
 import io.aitta.backup.Manifest.Segment;
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads either the rows or the changes of a partition's file, across its segments. Not thread-safe. */
 final class SegmentEvents implements EventReader {
     private final BackupStorage storage;
-    private final Link link;
+    private final BackupFile stored;
     private final Iterator<Segment> segments;
     private final LongConsumer progress;
     private Iterator<Event> events = Collections.emptyIterator();
@@ -30,10 +30,10 @@ final class SegmentEvents implements EventReader {
     private long reportedBytes;
 
     /** @param progress receives the size of each record in the file */
-    SegmentEvents(BackupStorage storage, Link link, boolean changes, LongConsumer progress) {
+    SegmentEvents(BackupStorage storage, BackupFile stored, boolean changes, LongConsumer progress) {
         this.storage = storage;
-        this.link = link;
-        this.segments = link.file().segments().stream()
+        this.stored = stored;
+        this.segments = stored.file().segments().stream()
                 .filter(one -> one.changes() == changes)
                 .iterator();
         this.progress = progress;
@@ -47,7 +47,7 @@ final class SegmentEvents implements EventReader {
                     return null;
                 }
                 segment = segments.next();
-                reader = ChunkReader.open(storage, link, segment);
+                reader = ChunkReader.open(storage, stored, segment);
                 reportedBytes = 0;
             }
             var record = reader.next();
@@ -64,7 +64,7 @@ final class SegmentEvents implements EventReader {
 
     @Override
     public BackupException.Corrupt corrupt(String problem) {
-        return new BackupException.Corrupt("'" + storage.locate(link.name(segment)) + "' " + problem);
+        return new BackupException.Corrupt("'" + storage.locate(stored.name(segment)) + "' " + problem);
     }
 
     @Override

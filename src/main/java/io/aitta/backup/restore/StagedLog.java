@@ -1,10 +1,9 @@
 package io.aitta.backup.restore;
 
-import io.aitta.backup.BackupChain;
-import io.aitta.backup.BackupChain.Link;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.BackupException.Forked;
+import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.ClockPeriod;
@@ -130,15 +129,13 @@ final class StagedLog implements Closeable {
         }
 
         /** The files and changes from which the table's rows follow. */
-        List<ChangeReplay.Part> parts(BackupChain chain) {
+        List<ChangeReplay.Part> parts() {
             var replays = new ArrayList<ChangeReplay.Part>();
             for (Part part : parts.values()) {
-                List<Link> links = part.file()
-                        .map(file -> chain.of(new Link(backup.directory(), inBackup.orElseThrow(), file)))
-                        .orElse(List.of());
+                var full = part.file().map(file -> new BackupFile(backup.directory(), inBackup.orElseThrow(), file));
                 for (SlotRange slots : part.changes().parts()) {
                     replays.add(new ChangeReplay.Part(
-                            slots, links, Optional.of(part.changes()), ChangeReplay.Part.ALL_CHANGES));
+                            slots, full, Optional.of(part.changes()), ChangeReplay.Part.ALL_CHANGES));
                 }
             }
             return replays;

@@ -2,17 +2,19 @@ package io.aitta.cli.cluster;
 
 import com.fasterxml.jackson.databind.node.IntNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.aitta.backup.BackupCreator;
+import io.aitta.backup.Backup;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupSource;
 import io.aitta.backup.BackupVerifier;
 import io.aitta.backup.ClusterData;
 import io.aitta.backup.ContinuousBackup;
+import io.aitta.backup.Increment;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.Retention;
+import io.aitta.backup.ScheduledBackup;
 import io.aitta.backup.restore.Restore;
 import io.aitta.backup.restore.RestoreDrill;
 import io.aitta.cli.command.CliCommand;
@@ -88,12 +90,12 @@ final class BackupCommand extends CommandGroup {
                 "The backup has all tables with their settings, the users and the scripts, which takes an administrator's token. "
                         + "It has every write that was acknowledged before the command began. Each partition "
                         + "is stored as of one point in time. The first backup in LOCATION is full. Later ones are "
-                        + "incremental, except for partitions whose older changes the cluster no longer keeps. If a "
+                        + "incremental: they add the changes to a log, if the cluster still keeps all of them. If a "
                         + "node fails, its partitions continue from another node.",
                 "A backup counts only when all of it has been written and read back, with the earlier files that it "
                         + "needs. A backup of the whole cluster is then recorded there, for the metric of its age. Use "
-                        + "--resume to continue an interrupted one, also within a partition. Otherwise the next backup "
-                        + "starts again, and deletes the unfinished one.",
+                        + "--resume to continue an interrupted full backup, also within a partition. Otherwise the next "
+                        + "backup deletes the unfinished one.",
                 "With --follow, the command runs until it is stopped. It ships all changes every few seconds, and makes "
                         + "a full backup when that shortens a restore. It waits for the cluster or the location if one "
                         + "fails, and after a restart it continues where it was. 'restore --until' then works for any "
@@ -129,7 +131,7 @@ final class BackupCommand extends CommandGroup {
         @Option(names = "--full", description = "Make a full backup, even if there are earlier ones.")
         private boolean full;
 
-        @Option(names = "--resume", description = "Continue the backup that was interrupted, if there is one.")
+        @Option(names = "--resume", description = "Continue the full backup that was interrupted, if there is one.")
         private boolean resume;
 
         @Option(names = "--tables-only", description = "Leave out users and scripts. A read-only token is then enough.")
@@ -227,18 +229,18 @@ final class BackupCommand extends CommandGroup {
             }
         }
 
-        private static String describe(Manifest made) {
-            return "backup " + made.number() + " of " + Text.count(made.tables().size(), "table") + ": " + made.events()
-                    + (made.holdsAllData() ? " keys, " : " keys and changes, ") + ByteSizes.approximate(made.bytes())
+        private static String describe(Backup made) {
+            return "backup " + made.number() + " of " + Text.count(tablesOf(made), "table") + ": " + made.events()
+                    + (made.holdsAllData() ? " keys, " : " changes, ") + ByteSizes.approximate(made.bytes())
                     + ", all written before " + Instant.ofEpochMilli(made.startedMillis());
         }
 
-        private Manifest create(BackupRepository backups) {
+        private Backup create(BackupRepository backups) {
             var scope = new Manifest.Scope(tableOption(), tablesOnly);
-            var create = new BackupCreator(
+            var create = new ScheduledBackup(
                     backups,
                     BackupSource.of(client(), settings().timeout()),
-                    new BackupCreator.Options(
+                    new ScheduledBackup.Options(
                             scope, full, resume, keep == null ? Integer.MAX_VALUE : keep, !trustsBases),
                     now -> progress.update(now.events(), now.bytes(), now.done(), now.total()),
                     this::warn);
@@ -259,7 +261,7 @@ final class BackupCommand extends CommandGroup {
          * Records a backup of the whole cluster in the cluster's topology, and deletes old backups as --keep says.
          * Returns the numbers of the deleted backups.
          */
-        private List<Integer> recordAndPrune(BackupRepository backups, Manifest made) {
+        private List<Integer> recordAndPrune(BackupRepository backups, Backup made) {
             String complete = "backup " + made.number() + " is complete, but ";
             try {
                 if (!made.scope().tablesOnly()) {
@@ -279,7 +281,7 @@ final class BackupCommand extends CommandGroup {
             }
         }
 
-        private int report(BackupRepository backups, Manifest made, List<Integer> deleted) {
+        private int report(BackupRepository backups, Backup made, List<Integer> deleted) {
             var took = progress.elapsed();
             return printResult(
                     describe(made) + ", in " + Durations.format(took)
@@ -301,7 +303,7 @@ final class BackupCommand extends CommandGroup {
             name = "verify",
             description = {
                 "Reads all backups in a location and reports what is corrupt or missing.",
-                "It also reads the log of a continuous backup, and checks that each batch continues the one before. The exit "
+                "It also reads the log of changes, and checks that each batch continues the one before. The exit "
                         + "code is 3 if there is a problem. This needs no cluster.",
                 "--deep adds a restore drill: it replays the log on top of the previous backup, and compares each "
                         + "partition with the newest full backup. The exit code is 1 if a table cannot be compared.",
@@ -389,15 +391,15 @@ final class BackupCommand extends CommandGroup {
         @Override
         int run(BackupRepository backups) throws IOException {
             var catalog = backups.catalog();
-            var manifests = catalog.manifests();
+            var manifests = catalog.backups();
             catalog.unreadable().values().forEach(corrupt -> warn(corrupt.getMessage()));
             print(
-                    () -> new TextTable<Manifest>()
-                            .column("NUMBER", Manifest::number)
+                    () -> new TextTable<Backup>()
+                            .column("NUMBER", Backup::number)
                             .column("STARTED", manifest -> Instant.ofEpochMilli(manifest.startedMillis()))
                             .column("KIND", manifest -> manifest.holdsAllData() ? "whole" : "changes")
-                            .column("TABLES", manifest -> manifest.tables().size())
-                            .column("EVENTS", Manifest::events)
+                            .column("TABLES", BackupCommand::tablesOf)
+                            .column("EVENTS", Backup::events)
                             .column("SIZE", manifest -> ByteSizes.approximate(manifest.bytes()))
                             .of(manifests),
                     () -> Json.object().set("backups", Json.array(manifests, BackupCommand::summary)));
@@ -414,7 +416,7 @@ final class BackupCommand extends CommandGroup {
             "sharded","replicas","events","bytes","files":[{"partition","slots","splits",\
             "base","after_index","index",\
             "timestamp_millis","events","bytes","crc32c","segments":[{"number","changes","events","bytes",\
-            "crc32c"}]}]}]}; base 0: the file holds everything
+            "crc32c"}]}]}]}; an incremental backup has "base", "batch" and "tables":[{"name","partitions","events"}]
             """,
             footer = {"  aitta backup describe /backups/shop", "  aitta -o json backup describe /backups/shop 2"})
     static final class DescribeCommand extends BackupFilesCommand {
@@ -428,11 +430,29 @@ final class BackupCommand extends CommandGroup {
         @Override
         int run(BackupRepository backups) throws IOException {
             var catalog = backups.catalog();
-            var manifest = catalog.manifest(number != null ? number : catalog.newest())
+            var backup = catalog.backup(number != null ? number : catalog.newest())
                     .orElseThrow(() -> CommandException.notFound(
                             "there is no " + (number == null ? "complete backup" : "backup " + number) + " in "
                                     + Text.quote(backups.location())));
-            return describe(manifest, ClusterData.of(backups, manifest));
+            return backup instanceof Manifest manifest
+                    ? describe(manifest, ClusterData.of(backups, manifest))
+                    : describe((Increment) backup);
+        }
+
+        private int describe(Increment backup) {
+            return print(
+                    () -> "backup " + backup.number() + ": everything written before "
+                            + Instant.ofEpochMilli(backup.startedMillis()) + "; it is backup " + backup.base()
+                            + " with the log up to batch " + backup.batch() + "\n"
+                            + new TextTable<Increment.Table>()
+                                    .column("TABLE", Increment.Table::name)
+                                    .column("PARTITIONS", Increment.Table::partitions)
+                                    .column("EVENTS", Increment.Table::events)
+                                    .of(backup.tables()),
+                    () -> summary(backup)
+                            .put("base", backup.base())
+                            .put("batch", backup.batch())
+                            .set("tables", Json.array(backup.tables(), Json::of)));
         }
 
         private int describe(Manifest manifest, ClusterData data) {
@@ -477,26 +497,35 @@ final class BackupCommand extends CommandGroup {
         return files.stream().filter(PartitionFile::holdsAllData).count();
     }
 
-    static ObjectNode summary(Manifest manifest) {
-        var files = manifest.tables().stream()
-                .flatMap(table -> table.files().stream())
-                .toList();
+    private static int tablesOf(Backup backup) {
+        return backup instanceof Manifest full
+                ? full.tables().size()
+                : ((Increment) backup).tables().size();
+    }
+
+    static ObjectNode summary(Backup backup) {
+        List<PartitionFile> files = backup instanceof Manifest full
+                ? full.tables().stream().flatMap(table -> table.files().stream()).toList()
+                : List.of();
+        int partitions = backup instanceof Increment increment
+                ? increment.tables().stream().mapToInt(Increment.Table::partitions).sum()
+                : files.size();
         return Json.object()
-                .put("number", manifest.number())
-                .put("tables", manifest.tables().size())
-                .put("partitions", files.size())
+                .put("number", backup.number())
+                .put("tables", tablesOf(backup))
+                .put("partitions", partitions)
                 .put("whole_partitions", wholeFiles(files))
-                .put("events", manifest.events())
-                .put("bytes", manifest.bytes())
-                .put("started_millis", manifest.startedMillis());
+                .put("events", backup.events())
+                .put("bytes", backup.bytes())
+                .put("started_millis", backup.startedMillis());
     }
 
     /** The error for a command that needs the log of a continuous backup, if the location has none. */
     static CommandException noContinuousBackup(BackupRepository backups, Optional<String> table) {
-        return CommandException.notFound("there is no continuous backup "
+        return CommandException.notFound("there is no log of changes "
                 + table.map(name -> "of table " + Text.quote(name) + " ").orElse("") + "in "
                 + Text.quote(backups.location())
-                + "; 'aitta backup create --follow' makes one, and 'aitta backup list' shows the other backups");
+                + "; 'aitta backup create' starts one, and 'aitta backup list' shows the other backups");
     }
 
     /** Converts a file or cluster failure to a command error. The command can be rerun. */

@@ -5,6 +5,7 @@ import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupSource;
 import io.aitta.backup.ClusterData;
+import io.aitta.backup.Manifest;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
@@ -68,7 +69,7 @@ final class BackupSalvageCommand extends CliCommand {
             // The salvaged backup would count as the newest backup in that location, although its data may be older.
             throw CommandException.badInput(Text.quote(backups.location()) + " has backups; name another location");
         }
-        var made = new BackupCreator(backups, new Source(tables), BackupCreator.Options.DEFAULT, now -> {}, this::warn)
+        var made = new BackupCreator(backups, new Source(tables), Manifest.Scope.CLUSTER, now -> {}, this::warn)
                 .run();
         tables.incomplete()
                 .forEach(table -> warn("table " + Text.quote(table)

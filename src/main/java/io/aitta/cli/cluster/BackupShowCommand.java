@@ -14,7 +14,7 @@ import picocli.CommandLine.Command;
 @Command(
         name = "show",
         description = {
-            "Shows the times to which a continuous backup can restore.",
+            "Shows the times that continuous or incremental backups can restore.",
             "'restore --until' accepts any time in these ranges. There are several if changes were lost before they "
                     + "were shipped, or if the clock jumped. With --table, only that table counts. The exit code is 1 if no time can be "
                     + "restored. This needs no cluster, and does not verify the files.",

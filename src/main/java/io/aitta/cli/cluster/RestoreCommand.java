@@ -68,7 +68,7 @@ final class RestoreCommand extends AdminCliCommand {
             names = "--until",
             paramLabel = "TIME|NUMBER",
             description = "The state to restore: a time, such as 2026-11-20T10:15:00Z, if the backups have the changes "
-                    + "until then, which 'backup show' tells for a continuous backup; or the number of a backup "
+                    + "until then, which 'backup show' tells; or the number of a backup "
                     + "(default: the newest backup, with all changes that a continuous backup has shipped since). "
                     + "If a time is ambiguous or the log has a gap, the error names values of the forms TIME@N and "
                     + "batch:N.")

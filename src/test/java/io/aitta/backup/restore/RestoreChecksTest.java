@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.aitta.backup.BackupCreator;
 import io.aitta.backup.BackupFixture;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.Manifest;
@@ -49,9 +48,7 @@ class RestoreChecksTest extends BackupFixture {
         createTable("b", 1);
         for (String value : List.of("first", "v".repeat(1000))) {
             put("a", "changed", value);
-            new BackupCreator(
-                            BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
-                    .run();
+            schedule(root);
         }
         put("a", "newer", "than the backup");
         before = content("a");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.backup.BackupCreator;
 import io.aitta.backup.BackupFixture;
 import io.aitta.backup.BackupRepository;
+import io.aitta.backup.Manifest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
@@ -65,7 +66,7 @@ class RestoredOptionsTest extends BackupFixture {
     }
 
     private void backUp() throws IOException {
-        new BackupCreator(BackupRepository.in(root), source, BackupCreator.Options.DEFAULT, now -> {}, trouble -> {})
+        new BackupCreator(BackupRepository.in(root), source, Manifest.Scope.CLUSTER, now -> {}, trouble -> {})
                 .run();
     }
 

@@ -60,8 +60,8 @@ class BackupCommandTest extends SingleNodeFixture {
     void backUp() throws Exception {
         createTable("users", 1);
         var source = new WithThreeReplicas(BackupSource.of(aitta.client(), Duration.ofSeconds(30)));
-        var options = BackupCreator.Options.of(Manifest.Scope.of("users"));
-        new BackupCreator(BackupRepository.in(dir), source, options, now -> {}, trouble -> {}).run();
+        var scope = Manifest.Scope.of("users");
+        new BackupCreator(BackupRepository.in(dir), source, scope, now -> {}, trouble -> {}).run();
         dropTable("users");
     }
 

@@ -1,0 +1,290 @@
+package io.aitta.backup;
+
+import io.aitta.backup.BackupException.Corrupt;
+import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.ContinuousBackup.Tuning;
+import io.aitta.backup.LogBatch.Gap;
+import io.aitta.backup.Manifest.Scope;
+import io.aitta.client.AittaException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+
+/**
+ * One run of {@code backup create}. It runs the {@link ChangeShipper} until the log has every write that was
+ * acknowledged before the start. If the log continues a full backup, an {@link Increment} then names the log's end.
+ * Otherwise, or if the options ask for it, the run makes a full backup, which the next run's changes continue.
+ *
+ * <p>A location has one log. If that log belongs to another process or scope, the run only makes a full backup.
+ *
+ * <p>For one use. Only {@link #stop} may be called from other threads.
+ */
+public final class ScheduledBackup {
+    /**
+     * The options of a backup.
+     *
+     * @param full whether to make a full backup, even if the log continues an earlier one
+     * @param resume whether to resume an interrupted full backup. An interrupted shipment always continues
+     * @param longestChain the maximum number of backups from one full backup to the next
+     * @param verifiesBase whether to verify the full backup and the earlier log that an incremental backup needs. If
+     *     they are corrupt, a full backup is made
+     */
+    public record Options(Scope scope, boolean full, boolean resume, int longestChain, boolean verifiesBase) {
+        public static Options of(Scope scope) {
+            return new Options(scope, false, false, Integer.MAX_VALUE, true);
+        }
+    }
+
+    /** The pause after a round without progress, as a multiple of the first pause of a full backup. */
+    private static final int PAUSE_FACTOR = 5;
+
+    private final BackupRepository repository;
+    private final BackupLog log;
+    private final BackupSource source;
+    private final Options options;
+    private final FullBackups fullBackups;
+    private final BackupProgress progress;
+    private final PartitionBackup.Timeout timeout;
+    private final Tuning tuning;
+    private final BackupCreator creator;
+
+    /**
+     * @param listener receives the progress, from any thread but never concurrently
+     * @param warnings receives a message for each non-fatal problem; called in the same way
+     */
+    public ScheduledBackup(
+            BackupRepository repository,
+            BackupSource source,
+            Options options,
+            Consumer<BackupProgress.State> listener,
+            Consumer<String> warnings) {
+        this(
+                repository,
+                source,
+                options,
+                new BackupProgress(listener, warnings),
+                PartitionBackup.Timeout.NORMAL,
+                PartitionBackup.SEGMENT_BYTES,
+                Tuning.NORMAL);
+    }
+
+    ScheduledBackup(
+            BackupRepository repository,
+            BackupSource source,
+            Options options,
+            BackupProgress progress,
+            PartitionBackup.Timeout timeout,
+            long segmentBytes,
+            Tuning tuning) {
+        this.repository = repository;
+        this.log = repository.log();
+        this.source = source;
+        this.options = options;
+        this.fullBackups = new FullBackups(repository, source, options.scope());
+        this.progress = progress;
+        this.timeout = timeout;
+        this.tuning = tuning;
+        this.creator = new BackupCreator(repository, source, options.scope(), progress, timeout, segmentBytes);
+    }
+
+    /** Asks the backup to stop. {@link #run} then throws, and the backup can be resumed. */
+    public void stop() {
+        creator.stop();
+    }
+
+    /**
+     * Creates the backup.
+     *
+     * @throws BackupException if the backup was rejected or stopped
+     * @throws AittaException if the cluster cannot be read
+     */
+    public Backup run() throws IOException {
+        try (var lock = repository.storage().lock(BackupRepository.LOCK).orElse(null)) {
+            var catalog = repository.catalog();
+            fullBackups.checkPossible(catalog);
+            BackupCreator.tablesIn(source.topology(), options.scope());
+            Optional<Closeable> logLock;
+            try {
+                logLock = repository.storage().lock(BackupLog.LOCK);
+            } catch (BackupException followed) {
+                return withoutLog("another process writes the log", lock != null);
+            }
+            try (var ofLog = logLock.orElse(null);
+                    var shipper = new ChangeShipper(repository, source, options.scope(), tuning, progress::warn)) {
+                return withLog(shipper, catalog, lock != null);
+            }
+        }
+    }
+
+    private Backup withLog(ChangeShipper shipper, Catalog catalog, boolean isLocked) throws IOException {
+        long started = source.now().toEpochMilli();
+        if (!options.scope().tablesOnly()) {
+            shipper.offer(BackupCreator.clusterData(source));
+        }
+        if (shipper.findsLogOfAnotherScope()) {
+            return withoutLog("the log has another --table or --tables-only", isLocked);
+        }
+        repository.storage().abortUploads(BackupLog.DIRECTORY);
+        if (!catchUp(shipper) || mergeFindsAGap(shipper) && !catchUp(shipper)) {
+            return withoutLog("another process writes the log", isLocked);
+        }
+        var gaps = shipper.progress().checkpoint().gaps();
+        var base = usableBase(catalog, gaps, shipper.firstBatch());
+        boolean resumes = options.resume() && fullBackups.canResume(gaps, progress::warn);
+        // This also reads the new batches back, which the restore of a full backup needs too.
+        var increment = incrementTo(shipper, catalog.newest() + 1, started, base.map(Manifest::number).orElse(0));
+        if (base.isEmpty() || resumes) {
+            return creator.create(resumes, isLocked);
+        }
+        catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
+        repository.complete(increment);
+        return increment;
+    }
+
+    private Manifest withoutLog(String reason, boolean isLocked) throws IOException {
+        if (!options.full()) {
+            progress.warn("this backup is a full one, because " + reason + " in '" + repository.location()
+                    + "'. Incremental backups need a location of their own");
+        }
+        return creator.create(options.resume(), isLocked);
+    }
+
+    /**
+     * Ships at least one round, and until every partition has been read to where its binlog ended at first.
+     *
+     * @return false if another process writes the log
+     */
+    private boolean catchUp(ChangeShipper shipper) throws IOException {
+        long progressNanos = source.nanoTime();
+        while (true) {
+            creator.checkStopped();
+            long bytesBefore = shipper.bytesOfChanges();
+            long behindBefore = shipper.entriesBehind();
+            boolean hasMore = ship(shipper, progressNanos);
+            long shipped = shipper.bytesOfChanges() - bytesBefore;
+            // The changes are written now, and read back later.
+            progress.willVerify(2 * shipped);
+            progress.verified(shipped);
+            if (shipper.isStandingBy() || shipper.hasCaughtUp()) {
+                return !shipper.isStandingBy();
+            }
+            if (shipper.entriesBehind() != behindBefore) {
+                progressNanos = source.nanoTime();
+            } else if (isOverdue(progressNanos)) {
+                throw new BackupException("the changes of some tables could not be read for "
+                        + timeout.retry().toSeconds() + " s; 'aitta check' tells why. The next backup continues here");
+            }
+            creator.pause(hasMore ? 0 : PAUSE_FACTOR * timeout.firstPause().toMillis());
+        }
+    }
+
+    private boolean ship(ChangeShipper shipper, long progressNanos) throws IOException {
+        try {
+            return shipper.ship();
+        } catch (AittaException failure) {
+            if (!PartitionBackup.isRetryable(failure) || isOverdue(progressNanos)) {
+                throw failure;
+            }
+            progress.warn("shipping changes failed, and is retried: " + failure.messageWithReason());
+            return false;
+        }
+    }
+
+    private boolean isOverdue(long sinceNanos) {
+        return source.nanoTime() - sinceNanos >= timeout.retry().toNanos();
+    }
+
+    /** Merges the batches of earlier runs. Returns whether one is corrupt, which the next batch must record. */
+    private boolean mergeFindsAGap(ChangeShipper shipper) throws IOException {
+        var found = new AtomicBoolean();
+        log.merge(shipper.progress().newest(), (corrupt, gap) -> {
+            if (shipper.offer(gap)) {
+                progress.warn(corrupt.getMessage() + "; later times need a later full backup");
+                found.set(true);
+            }
+        });
+        return found.get();
+    }
+
+    /** The full backup that the log continues; empty if a new one is needed or wanted. */
+    private Optional<Manifest> usableBase(Catalog catalog, List<Gap> gaps, long firstBatch) throws IOException {
+        Manifest base = fullBackups.newest(catalog).orElse(null);
+        if (base == null || options.full()) {
+            return Optional.empty();
+        }
+        long chain = catalog.backups().stream()
+                .filter(backup -> backup.scope().equals(base.scope()) && backup.number() >= base.number())
+                .count();
+        if (chain >= options.longestChain()) {
+            return Optional.empty();
+        }
+        try {
+            if (base.log().isEmpty()
+                    || !gaps.stream().allMatch(gap -> gap.precedes(base))
+                    || fullBackups.hasForked(base)) {
+                progress.warn("this backup is a full one, because the log lacks changes since backup " + base.number());
+                return Optional.empty();
+            }
+            if (options.verifiesBase()) {
+                verify(base, firstBatch);
+            }
+            return Optional.of(base);
+        } catch (Corrupt corrupt) {
+            progress.warn(corrupt.getMessage() + "; this backup is a full one");
+            return Optional.empty();
+        }
+    }
+
+    /** Reads a full backup, and the log from there up to the first batch of this run. */
+    private void verify(Manifest base, long firstBatch) throws IOException {
+        ClusterData.of(repository, base);
+        progress.willVerify(base.bytes());
+        for (var table : base.tables()) {
+            for (var file : table.files()) {
+                ChunkReader.verify(repository.storage(), new BackupFile(base.directory(), table, file), this::verified);
+            }
+        }
+        try (var reader = log.read(log.list(), base.log().orElseThrow().start().group())) {
+            var batch = reader.next();
+            for (; batch != null && batch.header().sequence() < firstBatch; batch = reader.next()) {
+                progress.willVerify(batch.bytes());
+                verified(batch.bytes());
+            }
+        }
+    }
+
+    private void verified(long bytes) {
+        creator.checkStopped();
+        progress.verified(bytes);
+    }
+
+    /** Reads the batches of this run back, and describes them. */
+    private Increment incrementTo(ChangeShipper shipper, int number, long started, int base) throws IOException {
+        long firstBatch = shipper.firstBatch();
+        long last = shipper.progress().newest().sequence();
+        var events = new HashMap<String, Long>();
+        long bytes = 0;
+        try (var reader = log.read(log.list(), firstBatch)) {
+            for (long sequence = firstBatch; sequence <= last; sequence++) {
+                var batch = reader.next();
+                if (batch == null || sequence == last && batch.id() != shipper.newestId()) {
+                    throw new Corrupt("batch " + sequence + " in '" + repository.location() + "' was deleted or"
+                            + " replaced by another process; start the backup again");
+                }
+                batch.forEach(options.scope(), (stream, changes) ->
+                        events.merge(stream.table(), (long) changes.size(), Long::sum));
+                bytes += batch.bytes();
+                verified(batch.bytesOfChanges());
+            }
+        }
+        var tables = new ArrayList<Increment.Table>();
+        shipper.partitions().forEach((name, partitions) ->
+                tables.add(new Increment.Table(name, partitions, events.getOrDefault(name, 0L))));
+        return new Increment(number, started, options.scope(), base, last, shipper.newestId(), bytes, tables);
+    }
+}

@@ -20,6 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
@@ -115,16 +116,19 @@ public final class BackupCreator {
     /** @param resume whether to resume an interrupted backup, which then keeps its original start time */
     Manifest run(boolean resume) throws IOException {
         try (var lock = storage.lock(BackupRepository.LOCK).orElse(null)) {
-            return create(resume, lock != null);
+            return create(resume, lock != null, OptionalLong.empty());
         }
     }
 
-    /** @param isLocked whether the caller has the repository's lock; false if the storage has no locks */
-    Manifest create(boolean resume, boolean isLocked) throws IOException {
+    /**
+     * @param isLocked whether the caller has the repository's lock; false if the storage has no locks
+     * @param startedMillis an earlier time to count as the backup's start; empty for now
+     */
+    Manifest create(boolean resume, boolean isLocked, OptionalLong startedMillis) throws IOException {
         var catalog = repository.catalog();
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
         var resumed = resume ? repository.resumable(catalog) : Optional.<Begun>empty();
-        var begun = resumed.isPresent() ? resumed.get() : plan(catalog);
+        var begun = resumed.isPresent() ? resumed.get() : plan(catalog, startedMillis);
         if (!begun.scope().equals(scope)) {
             throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
                     + " or leave out --resume to start a new backup");
@@ -153,10 +157,10 @@ public final class BackupCreator {
         }
     }
 
-    private Begun plan(Catalog catalog) throws IOException {
+    private Begun plan(Catalog catalog, OptionalLong startedMillis) throws IOException {
         var logStart = endOfLog();
         // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
-        long started = source.now().toEpochMilli();
+        long started = startedMillis.orElseGet(() -> source.now().toEpochMilli());
         var topology = source.topology();
         var tables = tablesIn(topology, scope);
         catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -139,7 +140,8 @@ public final class ScheduledBackup {
         // This also reads the new batches back, which the restore of a full backup needs too.
         var increment = incrementTo(shipper, catalog.newest() + 1, started, base.map(Manifest::number).orElse(0));
         if (base.isEmpty() || resumes) {
-            return creator.create(resumes, isLocked);
+            // The nodes retain their binlogs from the backup's start, and the next run needs them from the log's end.
+            return creator.create(resumes, isLocked, OptionalLong.of(shipper.progress().newest().readMillis()));
         }
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
         repository.complete(increment);
@@ -151,7 +153,7 @@ public final class ScheduledBackup {
             progress.warn("this backup is a full one, because " + reason + " in '" + repository.location()
                     + "'. Incremental backups need a location of their own");
         }
-        return creator.create(options.resume(), isLocked);
+        return creator.create(options.resume(), isLocked, OptionalLong.empty());
     }
 
     /**

@@ -1,7 +1,8 @@
 /**
- * Creates and verifies backups, as a client of the cluster ({@code aitta.v1.Backup}). Start with
- * {@link io.aitta.backup.BackupCreator}. {@link io.aitta.backup.ContinuousBackup} adds a log of all changes
- * ({@code BackupLog}), which {@code ChangeShipper} writes. The subpackage {@code restore} loads a backup into a
+ * Creates and verifies backups, as a client of the cluster ({@code aitta.v1.Backup}). A location has full backups, which
+ * {@link io.aitta.backup.BackupCreator} makes, and one log of all changes ({@code BackupLog}), which
+ * {@code ChangeShipper} writes. Start with {@link io.aitta.backup.ScheduledBackup}, which runs the shipper once, or with
+ * {@link io.aitta.backup.ContinuousBackup}, which keeps it running. The subpackage {@code restore} loads a backup into a
  * cluster.
  *
  * <p>A restore is exact, or fails. Three rules see to that. A position names one history

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Seeds;
 import io.aitta.backup.BackupWorld.Restored;
 import io.aitta.backup.ContinuousBackup.Tuning;
+import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.restore.RestoreDrill;
 import io.aitta.client.AittaException;
 import io.aitta.common.KeyHash;
@@ -21,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -28,8 +30,9 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * One random run of a continuous backup in a {@link BackupWorld}. Its rule: a restore is exact, or fails with advice that
- * works. And once the faults stop, the backup heals, after which a restore does not fail.
+ * One random run of a continuous backup, or of scheduled ones, in a {@link BackupWorld}. Its rule: a restore is exact, or
+ * fails with advice that works. Once the faults stop, the backup heals, after which a restore does not fail. And a
+ * scheduled backup that succeeds can be restored, with every write from before its start.
  *
  * <p>Two combinations of faults are left out, because nothing could detect them. The clock jumps only once between two
  * batches, since a timestamp that is wrong but plausible cannot be told from a right one. And a run that puts the disk
@@ -72,6 +75,15 @@ final class BackupSimulation implements AutoCloseable {
     private final BackupWorld world;
     private final Thread main = Thread.currentThread();
     private final boolean rollsBack;
+
+    /** Whether no continuous backup runs, so that only runs of 'backup create' write the log. */
+    private final boolean isScheduled;
+
+    private final OptionalInt keep;
+
+    /** By the number of each scheduled backup that has succeeded, the moment at which it began. */
+    private final TreeMap<Integer, Integer> numbered = new TreeMap<>();
+
     private final List<Moment> history = new ArrayList<>();
 
     /** The moments that must stay restorable. */
@@ -99,8 +111,10 @@ final class BackupSimulation implements AutoCloseable {
         this.bug = bug;
         this.world = new BackupWorld(temporary);
         this.rollsBack = random.nextInt(3) > 0;
+        this.isScheduled = seed % 2 == 0;
+        this.keep = isScheduled && random.nextBoolean() ? OptionalInt.of(1 + random.nextInt(4)) : OptionalInt.empty();
         world.storage.overwrites = random.nextBoolean();
-        world.retention = Optional.of(RETENTION).filter(limit -> random.nextBoolean());
+        world.retention = Optional.of(RETENTION).filter(limit -> !isScheduled && random.nextBoolean());
         world.tuning = new Tuning(
                 random.nextBoolean() ? 100 : 1 << 20,
                 Duration.ofMinutes(10),
@@ -126,7 +140,11 @@ final class BackupSimulation implements AutoCloseable {
         write(8);
         settle();
         for (int i = 0; i < ACTIONS; i++) {
-            act();
+            if (isScheduled) {
+                actOnSchedule();
+            } else {
+                act();
+            }
         }
         settle();
         for (Moment moment : promised) {
@@ -137,7 +155,7 @@ final class BackupSimulation implements AutoCloseable {
 
     private void act() throws IOException {
         write(random.nextInt(5));
-        switch (random.nextInt(27)) {
+        switch (random.nextInt(28)) {
             case 0, 1, 2, 3 -> ship();
             case 4, 5, 6 -> withFaults("ship", false, () -> world.ship(process));
             case 7 -> withFaults("merge", true, () -> maintain(process));
@@ -155,6 +173,27 @@ final class BackupSimulation implements AutoCloseable {
             case 21 -> settle();
             case 22, 23 -> checkNewest();
             case 24 -> checkFailedRestore();
+            case 25 -> withFaults("a scheduled backup beside the follower", true, this::schedule);
+            default -> checkTime(history.get(random.nextInt(history.size())));
+        }
+    }
+
+    private void actOnSchedule() throws IOException {
+        write(random.nextInt(5));
+        switch (random.nextInt(22)) {
+            case 0, 1 -> scheduleAndRestore();
+            case 2, 3 -> ship();
+            case 4, 5, 6, 7 -> withFaults("a scheduled backup", false, this::schedule);
+            case 8 -> changeTables();
+            case 9 -> split();
+            case 10, 11 -> jump();
+            case 12 -> passAnHour();
+            case 13 -> shipWithTimeouts();
+            case 14, 15 -> changeDisk();
+            case 16 -> race();
+            case 17 -> damage();
+            case 18 -> checkNewest();
+            case 19 -> checkNumbered();
             default -> checkTime(history.get(random.nextInt(history.size())));
         }
     }
@@ -280,21 +319,40 @@ final class BackupSimulation implements AutoCloseable {
         process = world.start();
     }
 
+    /** Runs 'backup create', with the options that an operator might give. */
+    private Backup schedule() throws IOException {
+        int moment = history.size() - 1;
+        var made = world.backUp(new ScheduledBackup.Options(
+                Scope.CLUSTER, random.nextInt(8) == 0, random.nextBoolean(), keep.orElse(Integer.MAX_VALUE), true));
+        say("made " + (made.holdsAllData() ? "full" : "incremental") + " backup " + made.number());
+        // A resumed backup has the writes from before its first start.
+        boolean isResumed = made.startedMillis() < history.get(moment).clockMillis()
+                || made.startedMillis() > world.clockMillis();
+        numbered.put(made.number(), isResumed ? 0 : moment);
+        Retention.apply(world.repository, made, keep).forEach(numbered::remove);
+        return made;
+    }
+
+    private void scheduleAndRestore() throws IOException {
+        ship();
+        int number = numbered.lastKey();
+        checkExisted(restore("" + number), numbered.get(number));
+        checkExisted(restore(""), numbered.get(number));
+    }
+
     /** Ships without faults, for long enough to take over from another process. */
     private void ship() throws IOException {
         say("ship");
         int moment = history.size() - 1;
-        try {
-            for (int round = 0; round < ChangeShipper.QUIET_ROUNDS + 2; round++) {
-                long before = world.repository.log().list().last();
-                world.ship(process);
-                if (world.repository.log().list().last() > before) {
-                    break;
-                }
+        if (isScheduled) {
+            schedule();
+        }
+        for (int round = 0; !isScheduled && round < ChangeShipper.QUIET_ROUNDS + 2; round++) {
+            long before = world.repository.log().list().last();
+            world.ship(process);
+            if (world.repository.log().list().last() > before) {
+                break;
             }
-        } catch (BackupException olderTopology) {
-            assertThat(hasRolledBack).as(olderTopology.getMessage()).isTrue();
-            return;
         }
         if (!hasRolledBack) {
             shipped = moment;
@@ -328,7 +386,7 @@ final class BackupSimulation implements AutoCloseable {
     private void shipWithTimeouts() {
         int silent = random.nextInt(2);
         world.timesOut = request -> request.getPartition() == silent;
-        withFaults("ship without partition " + silent, false, () -> world.ship(process));
+        withFaults("ship without partition " + silent, false, isScheduled ? this::schedule : () -> world.ship(process));
         world.timesOut = request -> false;
     }
 
@@ -340,7 +398,7 @@ final class BackupSimulation implements AutoCloseable {
      */
     private void withFaults(String name, boolean shipsMeanwhile, Task task) {
         say(name);
-        int[] stepsLeft = {random.nextInt(shipsMeanwhile ? 60 : 12)};
+        int[] stepsLeft = {random.nextInt(shipsMeanwhile || isScheduled ? 60 : 12)};
         boolean kills = random.nextBoolean();
         String fatalSegment = random.nextInt(3) == 0 ? "/0000" + random.nextInt(2) + "-1.records" : "none";
         var meanwhile = new Random(random.nextLong());
@@ -399,11 +457,11 @@ final class BackupSimulation implements AutoCloseable {
                 world.storage.step = later -> {};
                 for (int i = random.nextInt(3); i >= 0; i--) {
                     write(4);
-                    tolerating(() -> world.ship(process));
+                    tolerating(isScheduled ? this::schedule : () -> world.ship(process));
                 }
             }
         };
-        tolerating(() -> world.ship(second));
+        tolerating(isScheduled ? this::schedule : () -> world.ship(second));
         world.storage.step = request -> {};
     }
 
@@ -437,13 +495,13 @@ final class BackupSimulation implements AutoCloseable {
     /** Stops the faults until the backup has healed, and checks that it has. */
     private void settle() throws IOException {
         say("settle");
-        for (int round = 0; round < 4; round++) {
+        for (int round = 0; round < (isScheduled ? 1 : 4); round++) {
             ship();
             // Long enough to believe an older topology, and to start a new group, so that the last one is merged.
             world.pass(round < 2 ? 11 * 60_000 : 0);
             maintain(process);
         }
-        if (needsOperator) {
+        if (needsOperator && !isScheduled) {
             world.backUpBeside(false);
             needsOperator = false;
         }
@@ -455,7 +513,9 @@ final class BackupSimulation implements AutoCloseable {
         ship();
         promised.removeIf(old ->
                 world.retention.isPresent() && world.trueMillis - old.trueMillis() > RETENTION.toMillis() - HOUR / 2);
-        promised.add(moment);
+        if (keep.isEmpty()) {
+            promised.add(moment);
+        }
         assertThat(restore("").content()).as("after healing").isEqualTo(world.node.content());
         if (!isDamaged && !world.storage.hasOverwritten) {
             assertThat(world.verify()).isEmpty();
@@ -488,6 +548,24 @@ final class BackupSimulation implements AutoCloseable {
                 assertThat(world.verify()).as(failure.getMessage()).isNotEmpty();
             }
             assertThat(followAdvice(failure, 0)).as(failure.getMessage()).isNotEmpty();
+        }
+    }
+
+    private void checkNumbered() throws IOException {
+        var numbers = List.copyOf(numbered.keySet());
+        int number = numbers.get(random.nextInt(numbers.size()));
+        say("restore backup " + number);
+        try {
+            checkExisted(restore("" + number), numbered.get(number));
+        } catch (BackupException failure) {
+            // A retention that was killed may have deleted the backup.
+            if (world.repository.catalog().backup(number).isPresent()) {
+                assertThat(isDamaged || world.storage.hasOverwritten)
+                        .as(failure.getMessage())
+                        .isTrue();
+                assertThat(world.verify()).as(failure.getMessage()).isNotEmpty();
+                assertThat(followAdvice(failure, 0)).as(failure.getMessage()).isNotEmpty();
+            }
         }
     }
 
@@ -623,9 +701,17 @@ final class BackupSimulation implements AutoCloseable {
             if (bug == Bug.BINLOG_LACKS_A_WRITE) {
                 world.node.writeOnlyToStore("a", key(), "value-" + values++);
             }
-            world.backUpBeside(false);
+            if (isScheduled) {
+                world.backUp(true, false);
+            } else {
+                world.backUpBeside(false);
+            }
             write(10);
-            ship();
+            if (isScheduled) {
+                world.backUp(false, false);
+            } else {
+                ship();
+            }
         }
         var drill = new RestoreDrill(world.repository, world.temporary, bytes -> {})
                 .run()

@@ -103,11 +103,12 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     Backup backUp(ScheduledBackup.Options options) throws IOException {
         var progress = new BackupProgress(now -> {}, events::note);
         var timeout = new PartitionBackup.Timeout(Duration.ofSeconds(10), Duration.ofMinutes(2), Duration.ZERO);
+        boolean isNested = isScheduled;
         isScheduled = true;
         try {
             return new ScheduledBackup(repository, this, options, progress, timeout, 60, tuning).run();
         } finally {
-            isScheduled = false;
+            isScheduled = isNested;
         }
     }
 

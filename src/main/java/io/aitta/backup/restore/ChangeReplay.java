@@ -178,7 +178,11 @@ final class ChangeReplay {
         if (database == null) {
             var scratch = ScratchDirectory.create(temporary);
             resources.register(scratch::close);
-            var options = new Options().setCreateIfMissing(true);
+            // The database starts empty, and is deleted when it is closed.
+            var options = new Options()
+                    .setCreateIfMissing(true)
+                    .setAvoidFlushDuringShutdown(true)
+                    .setMaxFileOpeningThreads(1);
             resources.register(options::close);
             database = new ReplayedRows(RocksDB.open(options, scratch.database().toString()));
             resources.register(database::close);

@@ -155,7 +155,7 @@ public class BinlogRetention {
         if (!lost.isEmpty()) {
             LOG.warn(
                     "Entries were removed from the binlogs although {} readers needed them, such as {}. Such a replica gets a"
-                            + " snapshot, and such a backup reads the whole partition. The binlogs may take {} MiB"
+                            + " snapshot, and such a backup is a full one. The binlogs may take {} MiB"
                             + " (aitta.replication.retention-size and keep-age)",
                     lost.size(),
                     lost.get(0),

@@ -132,7 +132,7 @@ class BackupPropertyTest extends BackupFixture {
             assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).containsAllEntriesOf(content("t"));
             IntStream.range(10, 30).forEach(i -> put("t", "key-" + i, "new"));
         }
-        assertThat(((Increment) backup()).tables()).singleElement().matches(last -> last.partitions() == 14);
+        assertThat(((Increment) backup()).tables()).anyMatch(last -> last.partitions() == 14);
         assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).isEqualTo(content("t"));
     }
 

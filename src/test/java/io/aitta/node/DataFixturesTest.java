@@ -154,7 +154,7 @@ class DataFixturesTest {
                 assertThat(rejected.status()).isEqualTo(3);
                 assertThat(rejected.err()).contains("'aitta restore' of release 0.2.0", "--until 1 restores the full");
                 run(dir, node, "restore " + backup + " --until 1");
-                send(node, LATER_WRITES);
+                send(node, laterWritesOf(release));
             }
             hasTheDataOf(release, node);
         }
@@ -192,6 +192,13 @@ class DataFixturesTest {
                 .hasMessageContaining("has cluster version 1")
                 .hasMessageContaining("Finalize the upgrade with release 0.2.0 first");
         assertThat(contentOf(data)).isEqualTo(before);
+    }
+
+    /** The later writes that have changed something. Release 0.1.0 has no arrays. */
+    private static List<String> laterWritesOf(Path release) {
+        return LATER_WRITES.stream()
+                .filter(write -> !write.contains("IDMP") && !(write.startsWith("ARSET") && release.endsWith("0.1.0")))
+                .toList();
     }
 
     private static Path supportedDataOf(Path release) {

@@ -3,6 +3,7 @@ package io.aitta.backup.restore;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
+import com.google.common.io.CountingInputStream;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupLog;
 import io.aitta.backup.EventFrames;
@@ -97,12 +98,13 @@ final class ChangeSpool {
         return bytes;
     }
 
-    /** @param progress receives numbers of bytes as the file is read, which add up to about {@link #bytes} */
+    /** @param progress receives numbers of bytes as the file is read, which add up to {@link #bytes} */
     EventReader read(LongConsumer progress) throws IOException {
-        InputStream in =
-                file == null ? InputStream.nullInputStream() : new BufferedInputStream(Files.newInputStream(file));
+        var in = new CountingInputStream(
+                file == null ? InputStream.nullInputStream() : new BufferedInputStream(Files.newInputStream(file)));
         return new EventReader() {
             private Iterator<Event> frame = Collections.emptyIterator();
+            private long reported;
 
             @Override
             public @Nullable Event next() throws IOException {
@@ -111,7 +113,8 @@ final class ChangeSpool {
                     if (changes == null) {
                         return null;
                     }
-                    progress.accept((long) ((double) bytes / events * changes.size()));
+                    progress.accept(in.getCount() - reported);
+                    reported = in.getCount();
                     frame = changes.iterator();
                 }
                 return frame.next();

@@ -173,6 +173,8 @@ final class Cli implements AutoCloseable {
         if (serve != null) {
             // Allow the familiar -Dkey=value syntax. This is safe because serve takes no keys or values as operands.
             serve.setPosixClusteredShortOptionsAllowed(true);
+            // No setting's value begins with a dash, and --force-new-cluster may be followed directly by an option.
+            serve.setAllowOptionsAsOptionParameters(false);
         }
         // The arguments of a Redis command, such as -inf, are not options.
         Optional.ofNullable(root.getSubcommands().get("redis")).ifPresent(redis -> redis.setStopAtPositional(true));

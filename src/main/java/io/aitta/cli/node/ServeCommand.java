@@ -17,10 +17,6 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import java.util.Stack;
-import picocli.CommandLine.IParameterPreprocessor;
-import picocli.CommandLine.Model.ArgSpec;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
 /** Runs one node in this process. */
@@ -149,7 +145,6 @@ public final class ServeCommand implements Callable<Integer> {
             names = "--force-new-cluster",
             arity = "0..1",
             fallbackValue = "on",
-            preprocessor = NodeIsOptional.class,
             paramLabel = "NODE",
             description =
                     "After most disks are lost for good: make a new cluster from this node's data. Writes that only"
@@ -180,17 +175,6 @@ public final class ServeCommand implements Callable<Integer> {
 
     @Option(names = "--stop-with", paramLabel = "PID", hidden = true, description = "Stop when this process exits.")
     private @Nullable Long stopWith;
-
-    /** picocli does not recognize -Dkey=value as an option, and would take it for the optional value. */
-    static final class NodeIsOptional implements IParameterPreprocessor {
-        @Override
-        public boolean preprocess(Stack<String> rest, CommandSpec command, ArgSpec option, Map<String, Object> info) {
-            if (!rest.isEmpty() && rest.peek().startsWith("-D") && " ".equals(info.get("separator"))) {
-                rest.push("on");
-            }
-            return false;
-        }
-    }
 
     @Override
     public Integer call() {

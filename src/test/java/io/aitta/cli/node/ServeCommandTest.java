@@ -2,9 +2,10 @@ package io.aitta.cli.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.StartCommands;
 import io.aitta.config.ServeOptions;
+import java.util.List;
 import org.junit.jupiter.api.Test;
-import picocli.CommandLine;
 
 class ServeCommandTest {
     private static final String FORCE = "--force-new-cluster";
@@ -15,11 +16,12 @@ class ServeCommandTest {
         assertThat(options.flags()).containsEntry(FORCE, "on");
         assertThat(options).isEqualTo(parse("-Daitta.x=y", FORCE));
 
+        assertThat(parse(FORCE, "--relocated").flags()).containsEntry(FORCE, "on");
         assertThat(parse(FORCE, "n2", "-Daitta.x=y").flags()).containsEntry(FORCE, "n2");
         assertThat(parse(FORCE + "=n2", "-Daitta.x=y").flags()).containsEntry(FORCE, "n2");
     }
 
     private static ServeOptions parse(String... arguments) {
-        return CommandLine.populateCommand(new ServeCommand(), arguments).options();
+        return StartCommands.serve(List.of(("serve " + String.join(" ", arguments)).split(" ")));
     }
 }

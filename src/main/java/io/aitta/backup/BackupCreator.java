@@ -149,7 +149,7 @@ public final class BackupCreator {
     }
 
     /** Unfinished backups are deleted before the new one starts, because they may fill the disk. */
-    private void discard(List<String> unfinished) throws IOException {
+    void discard(List<String> unfinished) throws IOException {
         for (String directory : unfinished) {
             progress.warn(
                     "'" + storage.locate(directory) + "' is an unfinished backup; it is deleted, and a new one starts");

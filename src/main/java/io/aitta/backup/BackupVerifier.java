@@ -1,10 +1,15 @@
 package io.aitta.backup;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.TableBackup;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -27,6 +32,13 @@ public final class BackupVerifier {
     private final BackupRepository repository;
     private final Consumer<State> listener;
     private final List<String> problems = new ArrayList<>();
+
+    /** The newest full backup with the log's scope. */
+    private Optional<Manifest> base = Optional.empty();
+
+    /** By table, the comparisons of the log with that backup that are in progress. */
+    private final Map<String, ForkCheck> forkChecks = new HashMap<>();
+
     private int files;
     private long bytes;
     private long bytesRead;
@@ -73,8 +85,8 @@ public final class BackupVerifier {
         var numbers = catalog.manifests().stream().map(Manifest::number).collect(Collectors.toSet());
         for (Backup backup : catalog.backups()) {
             backup.bases().stream()
-                    .filter(base -> !numbers.contains(base))
-                    .forEach(base -> problems.add("backup " + backup.number() + " needs the data of backup " + base
+                    .filter(needed -> !numbers.contains(needed))
+                    .forEach(needed -> problems.add("backup " + backup.number() + " needs the data of backup " + needed
                             + ", which is missing"));
         }
     }
@@ -82,13 +94,13 @@ public final class BackupVerifier {
     /** Verifies the log. Its size is not known in advance, so the reported total grows as the log is read. */
     private void verifyLog(Catalog catalog) throws IOException {
         var unseen = new ArrayList<>(catalog.increments());
-        readLog(batch -> unseen.removeIf(
+        readLog(catalog, batch -> unseen.removeIf(
                 backup -> backup.batch() == batch.header().sequence() && backup.batchId() == batch.id()));
         unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
                 + " lost batch " + backup.batch()));
     }
 
-    private void readLog(Consumer<LogBatch> receiver) throws IOException {
+    private void readLog(Catalog catalog, Consumer<LogBatch> receiver) throws IOException {
         var log = repository.log();
         var listing = log.list();
         files += listing.tail().size() + listing.merged().size();
@@ -100,14 +112,41 @@ public final class BackupVerifier {
                         return;
                     }
                     receiver.accept(batch);
+                    checkHistory(catalog, batch, reader.chain());
                     bytes += batch.bytes();
                     bytesRead += batch.bytes();
                     totalBytes += batch.bytes();
                     listener.accept(new State(files, bytesRead, totalBytes));
                 } catch (BackupException.Corrupt corrupt) {
                     problems.add(corrupt.getMessage());
+                    forkChecks.clear();
+                } catch (BackupException.Forked fork) {
+                    problems.add(fork.getMessage() + ". The next 'aitta backup create' replaces it with a full backup");
+                    forkChecks.clear();
                 }
             }
+        }
+    }
+
+    /** Checks that the log is of the same history as the newest full backup, from which a restore starts. */
+    private void checkHistory(Catalog catalog, LogBatch batch, LogChain chain) throws IOException {
+        batch.header().checkpoint().ifPresent(checkpoint -> base = catalog.fullBackups(checkpoint.scope()).stream()
+                .reduce((older, newer) -> newer));
+        // After a gap, the table is attached again, and its log indexes cannot be compared with earlier ones.
+        forkChecks.keySet().removeIf(name -> !chain.tables().containsKey(name)
+                || requireNonNull(chain.tables().get(name)).attachedIn() == batch.header().sequence());
+        if (!forkChecks.isEmpty()) {
+            batch.forEach(Manifest.Scope.CLUSTER, (stream, changes) -> Optional.ofNullable(
+                            forkChecks.get(stream.table()))
+                    .ifPresent(check -> check.see(stream, changes)));
+            forkChecks.forEach((name, check) ->
+                    check.advance(batch.header(), requireNonNull(chain.tables().get(name))));
+            forkChecks.values().removeIf(ForkCheck::isDone);
+        }
+        if (base.flatMap(Manifest::log)
+                .filter(span -> span.start().batch() == batch.header().sequence())
+                .isPresent()) {
+            chain.tables().forEach((name, logged) -> forkChecks.put(name, new ForkCheck(base.orElseThrow(), logged)));
         }
     }
 
@@ -122,7 +161,7 @@ public final class BackupVerifier {
                         || span.get().start().group() < listing.first())) {
             problems.add("the log has lost batches from " + span.get().start().group() + " on, which backup "
                     + newest.get().number() + " has seen");
-        } else if (problems.isEmpty() && newest.isPresent()) {
+        } else if (problems.isEmpty() && base.isPresent()) {
             log.head(listing)
                     .filter(head -> RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)
                             .awaitsFullBackup())

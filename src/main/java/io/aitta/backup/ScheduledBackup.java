@@ -130,6 +130,9 @@ public final class ScheduledBackup {
         if (shipper.findsLogOfAnotherScope()) {
             return withoutLog("the log has another --table or --tables-only", isLocked);
         }
+        if (isLocked && !options.resume()) {
+            creator.discard(catalog.unfinished());
+        }
         repository.storage().abortUploads(BackupLog.DIRECTORY);
         if (!catchUp(shipper) || mergeFindsAGap(shipper) && !catchUp(shipper)) {
             return withoutLog("another process writes the log", isLocked);

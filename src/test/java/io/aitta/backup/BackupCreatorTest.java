@@ -173,6 +173,13 @@ class BackupCreatorTest extends BackupFixture {
     }
 
     @Test
+    void anInterruptedBackupFreesItsSpaceBeforeChangesAreShipped() throws IOException {
+        Path interrupted = Files.createDirectory(root.resolve(BackupRepository.newDirectory(1)));
+        source.beforeRead = request -> assertThat(interrupted).doesNotExist();
+        assertThat(schedule(root).number()).isOne();
+    }
+
+    @Test
     void aBackupThatFailedBeforeItBeganDoesNotBlockTheNext() throws IOException {
         Files.createDirectories(root.resolve(BackupRepository.newDirectory(1)));
         assertThat(backup(Manifest.Scope.CLUSTER).run(true).number()).isEqualTo(1);

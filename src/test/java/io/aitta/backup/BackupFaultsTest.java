@@ -267,11 +267,13 @@ class BackupFaultsTest {
         world.ship(backup);
         world.ship(backup);
 
+        assertThat(world.verify()).singleElement().asString().contains("backup 2 has writes to table 'a' that");
         var restored = world.restore("");
         assertThat(restored.content()).isEqualTo(now);
         assertThat(restored.warnings()).singleElement().asString().endsWith("backup 1 is used instead");
         shipAndMaintain();
         assertThat(world.restore("")).isEqualTo(new BackupWorld.Restored(now, List.of()));
+        assertThat(world.verify()).isEmpty();
     }
 
     /** The upload of a second process arrives after the first has stored two batches. */

@@ -544,7 +544,7 @@ final class BackupSimulation implements AutoCloseable {
             boolean isCurrent = restored.warnings().isEmpty() && !world.storage.hasOverwritten && !hasRolledBack;
             checkExisted(restored, isCurrent ? shipped : 0);
         } catch (BackupException failure) {
-            if (failure instanceof BackupException.Corrupt && bug == Bug.NONE) {
+            if (bug == Bug.NONE) {
                 assertThat(world.verify()).as(failure.getMessage()).isNotEmpty();
             }
             assertThat(followAdvice(failure, 0)).as(failure.getMessage()).isNotEmpty();

@@ -8,6 +8,7 @@ import io.aitta.backup.BackupLog;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.ClockPeriod;
 import io.aitta.backup.ClusterData;
+import io.aitta.backup.ForkCheck;
 import io.aitta.backup.LogBatch;
 import io.aitta.backup.LogBatch.Header;
 import io.aitta.backup.LogBatch.LoggedTable;
@@ -94,8 +95,8 @@ final class StagedLog implements Closeable {
         /** By partition, the position up to which the log has continued the backup. */
         private Map<Integer, Position> positions = Map.of();
 
-        /** By partition, the files whose end the log has not reached yet. */
-        private final Map<Integer, ForkCheck> unreached = new HashMap<>();
+        /** Empty until the table's positions in the log were compared with the backup. */
+        private Optional<ForkCheck> forkCheck = Optional.empty();
 
         private final Map<Integer, TimeCut> cuts = new HashMap<>();
 
@@ -162,13 +163,7 @@ final class StagedLog implements Closeable {
             boolean isAfterGap = attachedIn != NOT_COMPARED && hasBegun;
             attachedIn = logged.attachedIn();
             continuesBackup = !isAfterGap && !logged.positions().isEmpty() && startsWithinBackup(logged.positions());
-            unreached.clear();
-            for (var file : inBackup.map(TableBackup::files).orElse(List.of())) {
-                Position start = logged.positions().get(file.partition());
-                unreached.put(
-                        file.partition(),
-                        new ForkCheck(file, start == null ? Fingerprint.UNKNOWN : start.fingerprint()));
-            }
+            forkCheck = Optional.of(new ForkCheck(backup, logged));
         }
 
         /**
@@ -191,7 +186,7 @@ final class StagedLog implements Closeable {
         }
 
         private void add(Header header, Stream stream, List<Event> changes) {
-            Optional.ofNullable(unreached.get(stream.partition())).ifPresent(check -> check.see(changes));
+            forkCheck.ifPresent(check -> check.see(stream, changes));
             var byPart = new LinkedHashMap<ChangeSpool, List<Event>>();
             for (Event change : changes) {
                 var slots = change.getKind() == Event.Kind.KIND_RANGE_DELETED
@@ -239,19 +234,7 @@ final class StagedLog implements Closeable {
             hasReachedTime |= end instanceof LogEnd.AtTime time
                     && time.period().hasBatch(header.sequence())
                     && completeUntil >= time.millis();
-            // The batch that follows the backup's end may have been read before that end.
-            boolean mustHaveReachedAll = !header.behind().containsKey(logged.name())
-                    && backup.log()
-                            .filter(span -> header.sequence() > span.end().batch() + 1)
-                            .isPresent();
-            unreached.entrySet().removeIf(entry -> {
-                boolean isReached = hasReached(entry.getKey(), entry.getValue().index());
-                if (isReached ? entry.getValue().hasForked() : mustHaveReachedAll) {
-                    throw new Forked("backup " + backup.number() + " has writes to table '" + logged.name()
-                            + "' that the cluster has lost afterwards, so the log does not continue it");
-                }
-                return isReached;
-            });
+            forkCheck.ifPresent(check -> check.advance(header, logged));
         }
     }
 
@@ -327,7 +310,7 @@ final class StagedLog implements Closeable {
      * Reads and verifies the log from the start of the backup to the end, or until it is broken.
      *
      * @param isEnough is asked after each batch whether to stop early
-     * @throws Forked if the log is of a later history than the backup
+     * @throws BackupException.Forked if the log is of a later history than the backup
      * @throws BackupException if the clocks do not tell where the wanted time is
      */
     void read(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {

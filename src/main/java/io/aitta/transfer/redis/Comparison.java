@@ -4,12 +4,14 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
+import io.aitta.client.Consistency;
 import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -43,6 +45,9 @@ public final class Comparison {
 
         /** Reports keys that differ, each with the predicate of a sentence, such as "is only in Redis". */
         void differ(Map<ByteString, String> differences) throws IOException;
+
+        /** Reports keys that could not be compared, because they were written all the time. */
+        default void changing(Set<ByteString> unknown) throws IOException {}
     }
 
     /** @param changing the number of keys that could not be compared, because they were written all the time */
@@ -93,7 +98,7 @@ public final class Comparison {
         try (var redis = new ComparedRedis()) {
             redis.connect(address);
             redis.select(database);
-            return new Comparison(new ComparedTable(table), redis, listener).run();
+            return new Comparison(new ComparedTable(table.withConsistency(Consistency.STRONG)), redis, listener).run();
         } catch (JedisException e) {
             throw failure(address, e);
         }
@@ -181,6 +186,7 @@ public final class Comparison {
             }
         }
         changing += suspects.size();
+        listener.changing(suspects.keySet());
         suspects.clear();
     }
 }

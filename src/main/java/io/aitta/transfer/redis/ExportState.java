@@ -8,6 +8,7 @@ import io.aitta.transfer.BinlogCursor;
 import io.aitta.transfer.BinlogCursor.Position;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The progress of an export to Redis. {@link RedisDatabase} stores it in Redis, as JSON.
@@ -21,7 +22,8 @@ import java.util.TreeMap;
  * @param nextSlot the first slot that has not been copied yet; all slots before it have been
  * @param positions for each partition that has been copied, the last log entry that Redis has
  * @param rows the number of keys and changes that were written
- * @param evictedKeys the number of keys that the server had evicted when the export began
+ * @param intactOn the {@linkplain RedisDatabase#checkServer server's stamp} at a time when Redis lacked nothing: at
+ *     the start, or before a comparison whose differences were all repaired. Null in a state of release 0.2.0
  */
 record ExportState(
         String clusterId,
@@ -32,7 +34,7 @@ record ExportState(
         int nextSlot,
         Map<Integer, Position> positions,
         long rows,
-        long evictedKeys) {
+        @Nullable String intactOn) {
     boolean hasAllSlots() {
         return nextSlot == KeyHash.SLOTS;
     }
@@ -43,7 +45,11 @@ record ExportState(
     }
 
     ExportState inSession(String next) {
-        return new ExportState(clusterId, table, tableEpoch, next, follows, nextSlot, positions, rows, evictedKeys);
+        return new ExportState(clusterId, table, tableEpoch, next, follows, nextSlot, positions, rows, intactOn);
+    }
+
+    ExportState withIntactOn(String stamp) {
+        return new ExportState(clusterId, table, tableEpoch, session, follows, nextSlot, positions, rows, stamp);
     }
 
     /** Returns the state after the copy of the next partition, whose first slot is {@code nextSlot}. */
@@ -63,7 +69,6 @@ record ExportState(
         var next = new TreeMap<>(positions);
         next.put(partition, end);
         splits.forEach((child, splitIndex) -> next.putIfAbsent(child, end.ofChild(splitIndex)));
-        return new ExportState(
-                clusterId, table, tableEpoch, session, follows, slot, next, rows + moreRows, evictedKeys);
+        return new ExportState(clusterId, table, tableEpoch, session, follows, slot, next, rows + moreRows, intactOn);
     }
 }

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.codec.RedisEdit;
 import io.aitta.kv.codec.RedisEdits;
 import io.aitta.kv.types.Element;
+import io.aitta.transfer.PartitionRows;
 import io.aitta.transfer.Row;
 import java.io.IOException;
 import java.util.ArrayList;

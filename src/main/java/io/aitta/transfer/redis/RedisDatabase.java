@@ -19,10 +19,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisConnectionException;
@@ -49,6 +49,10 @@ final class RedisDatabase implements AutoCloseable {
 
     static final String START_AGAIN = "; flush the database in Redis and start again without --resume";
 
+    /** The advice for ending an export without {@code --finish}. */
+    static final String ACCEPT = "To accept Redis as it is, run 'DEL aitta:export aitta:export:outdated"
+            + " aitta:export:staging' there";
+
     /** The advice for a database without an export's state, which may belong to the application by now. */
     static final String VERIFY_OR_START_AGAIN = ". If the export has ended, --verify shows whether Redis equals the"
             + " table. Otherwise flush the database in Redis and start again without --resume";
@@ -61,7 +65,6 @@ final class RedisDatabase implements AutoCloseable {
 
     private static final int SCAN_KEYS = 1_000;
     private static final Pattern TEMPORARY_ERROR = Pattern.compile("(LOADING|BUSY|READONLY|MASTERDOWN|NOREPLICAS) ");
-    private static final Pattern EVICTED_KEYS = Pattern.compile("(?m)^evicted_keys:(\\d+)");
 
     private final RedisAddress address;
     private final ByteString script;
@@ -100,10 +103,13 @@ final class RedisDatabase implements AutoCloseable {
         return key.equals(STATE_KEY) || key.equals(OUTDATED_KEY) || key.equals(STAGING_KEY);
     }
 
-    /** Checks that the server can hold a copy, and returns the number of keys that it has evicted since its start. */
-    long checkServer() throws IOException {
-        String text = call("INFO").getText().toStringUtf8();
-        var info = Set.copyOf(text.lines().toList());
+    /**
+     * Checks that the server can hold a copy, and returns its <em>stamp</em>: its run id and its number of evicted
+     * keys. No key was evicted while the stamp stayed the same. The number alone would not show that, because it begins
+     * at 0 again after a restart or a failover.
+     */
+    String checkServer() throws IOException {
+        var info = call("INFO").getText().toStringUtf8().lines().toList();
         if (info.contains("cluster_enabled:1")) {
             throw new TransferFailure(address + " is a node of a Redis Cluster; export to a single Redis server");
         }
@@ -112,8 +118,9 @@ final class RedisDatabase implements AutoCloseable {
                     + " 'CONFIG SET maxmemory-policy noeviction' there for the time of the export, and continue with"
                     + " --resume");
         }
-        var evicted = EVICTED_KEYS.matcher(text);
-        return evicted.find() ? Long.parseLong(evicted.group(1)) : 0;
+        return info.stream()
+                .filter(line -> line.startsWith("run_id:") || line.startsWith("evicted_keys:"))
+                .collect(Collectors.joining(" "));
     }
 
     /** Must be called before any method that reads or writes keys. Returns the state of an earlier export. */

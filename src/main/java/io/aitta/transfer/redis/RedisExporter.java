@@ -19,7 +19,6 @@ import io.aitta.kv.codec.RedisEdit;
 import io.aitta.kv.codec.RedisEdits;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeyspaceEvent;
-import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
@@ -30,9 +29,11 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.BinlogCursor;
 import io.aitta.transfer.Checkpoint;
+import io.aitta.transfer.PartitionRows;
 import io.aitta.transfer.Pump;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -93,8 +94,7 @@ public final class RedisExporter {
     /** How many comparisons may find differences that are then repaired, before the export fails. */
     private static final int REPAIRS = 2;
 
-    /** The value of {@link #intactAtEvictions} until a comparison has found both sides equal. */
-    private static final long UNKNOWN = -1;
+    private static final String MAY_LACK_KEYS = " has restarted, failed over or evicted keys during the export";
 
     /** The rejections after which another attempt may succeed: a snapshot was lost, or a split is in progress. */
     private static final Set<ErrorReason> TEMPORARY =
@@ -113,14 +113,14 @@ public final class RedisExporter {
     public enum Check {
         /** {@link Mode#FINISH} compares all keys, and fails if any differ. */
         COMPARE,
-        /** {@link Mode#FINISH} compares the keys only if Redis has evicted some. */
+        /** {@link Mode#FINISH} compares the keys only if Redis may have evicted some. */
         SKIP,
         /** Compares all keys, also with {@link Mode#FOLLOW}, and copies those that differ again. */
         REPAIR
     }
 
-    /** The time of the exporter, which a simulator replaces. */
-    interface Clock {
+    /** The time and the temporary directory of the exporter, which a simulator replaces. */
+    interface Host {
         default long nanos() {
             return System.nanoTime();
         }
@@ -128,6 +128,10 @@ public final class RedisExporter {
         /** Returns at once if the time is not positive. */
         default void sleep(Duration time) {
             LockSupport.parkNanos(time.toNanos());
+        }
+
+        default FileChannel temporaryFile() throws IOException {
+            return PartitionRows.temporaryFile();
         }
     }
 
@@ -157,7 +161,7 @@ public final class RedisExporter {
     private final Duration deadline;
     private final RedisAddress address;
     private final Listener listener;
-    private final Clock clock;
+    private final Host host;
 
     /** The indexes of lists, as of the positions in {@link #state}, or as of {@link #copiedAt}. */
     private final ListIndexes lists = new ListIndexes();
@@ -179,34 +183,31 @@ public final class RedisExporter {
     private int retries;
     private int repairs;
 
-    /** The server's number of evicted keys at a time when Redis lacked nothing; or {@link #UNKNOWN}. */
-    private long intactAtEvictions;
-
-    /** The {@link Clock#nanos} at which the last round began. */
+    /** The {@link Host#nanos} at which the last round began. */
     private long roundNanos;
 
-    /** The {@link Clock#nanos} at which a change other than an expiry was last read from the table. */
+    /** The {@link Host#nanos} at which a change other than an expiry was last read from the table. */
     private long writtenNanos;
 
-    /** The {@link Clock#nanos} up to which Redis has all changes. */
+    /** The {@link Host#nanos} up to which Redis has all changes. */
     private long reachedNanos;
 
     private volatile boolean stopped;
 
     /** @param deadline the deadline of each request for the topology */
     public RedisExporter(AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener) {
-        this(client, table, deadline, address, listener, new Clock() {});
+        this(client, table, deadline, address, listener, new Host() {});
     }
 
     RedisExporter(
-            AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener, Clock clock) {
+            AittaClient client, String table, Duration deadline, RedisAddress address, Listener listener, Host host) {
         this.client = client;
         this.table = table;
         this.deadline = deadline;
         this.address = address;
         this.listener = listener;
-        this.clock = clock;
-        reachedNanos = clock.nanos();
+        this.host = host;
+        reachedNanos = host.nanos();
     }
 
     /** Stops after the current batch. */
@@ -224,7 +225,8 @@ public final class RedisExporter {
         try {
             while (true) {
                 try (var database = new RedisDatabase(address);
-                        var rows = new PartitionRows(this::keepIndex)) {
+                        var rows = new PartitionRows(
+                                host::temporaryFile, PartitionRows.Use.COMMANDS, this::keepIndex)) {
                     redis = database;
                     snapshot = rows;
                     begin(mode, resume);
@@ -243,6 +245,8 @@ public final class RedisExporter {
                     pause(RETRY_PAUSE);
                 }
             }
+        } catch (PartitionRows.Failure e) {
+            throw new TransferFailure(e.getMessage() + ", and continue with --resume");
         } catch (CancellationException stop) {
             return new Result(state().rows(), bytes, false);
         }
@@ -281,22 +285,21 @@ public final class RedisExporter {
         state = next;
         copiedAt.clear();
         lists.forget(key -> true);
-        writtenNanos = clock.nanos();
+        writtenNanos = host.nanos();
         if (stored.isPresent() && !next.hasAllSlots()) {
             // An interrupted copy may have left some keys of the next partition in Redis. Delete them.
             redis.deleteAll(key -> KeyHash.slotOf(key.toByteArray()) >= next.nextSlot());
         }
     }
 
-    private ExportState start(Mode mode, long evictedKeys) {
+    private ExportState start(Mode mode, String stamp) {
         var topology = topology();
         long epoch = topology.getTablesList().stream()
                 .filter(one -> one.getName().equals(table))
                 .findAny()
                 .orElseThrow(this::noTable)
                 .getCreatedEpoch();
-        return new ExportState(
-                topology.getClusterId(), table, epoch, "", mode != Mode.COPY, 0, Map.of(), 0, evictedKeys);
+        return new ExportState(topology.getClusterId(), table, epoch, "", mode != Mode.COPY, 0, Map.of(), 0, stamp);
     }
 
     private void requireResumable(ExportState stored, ExportState start, boolean resumes) {
@@ -328,30 +331,41 @@ public final class RedisExporter {
     /** Runs rounds until the export is complete. A new connection may lead to another server, so it compares again. */
     private void follow(Mode mode, Check check) throws IOException {
         boolean mustCompare = check == Check.REPAIR || check == Check.COMPARE && mode == Mode.FINISH;
-        intactAtEvictions = mustCompare ? UNKNOWN : state().evictedKeys();
+        String lastStamp = state().intactOn();
         while (true) {
             boolean hasAll = round(mode == Mode.FINISH ? "  waiting for the writers to stop" : "");
-            long evictions = redis.checkServer();
+            String stamp = redis.checkServer();
+            if (!mustCompare && mode != Mode.COPY && !stamp.equals(lastStamp)) {
+                listener.warn(address + MAY_LACK_KEYS + ", so --finish compares all keys even with --skip-verify."
+                        + " '--follow --resume --repair' compares them beforehand");
+            }
+            lastStamp = stamp;
             if (mode == Mode.FOLLOW) {
                 retries = 0;
-                if (intactAtEvictions == UNKNOWN) {
+                if (mustCompare) {
                     var found = compare(check);
+                    markIntact(stamp);
+                    mustCompare = false;
                     listener.warn(found.describe() + (found.different() == 0 ? "" : "; they are copied again"));
-                    intactAtEvictions = evictions;
                 }
             } else if (hasAll && (mode == Mode.COPY || roundNanos - writtenNanos >= QUIET.toNanos())) {
-                // A restart resets the server's counter.
-                if (intactAtEvictions != UNKNOWN && (evictions == intactAtEvictions || evictions == 0)) {
+                if (!mustCompare && stamp.equals(state().intactOn())) {
                     redis.release();
                     return;
-                } else if (mode == Mode.COPY) {
-                    throw new TransferFailure(
-                            address + " has evicted keys during the export" + RedisDatabase.START_AGAIN);
                 }
-                intactAtEvictions = isEqual(check) ? evictions : UNKNOWN;
+                mustCompare = !isEqual(mode, check);
+                if (!mustCompare) {
+                    markIntact(stamp);
+                }
             }
             awaitNextRound();
         }
+    }
+
+    private void markIntact(String stamp) throws IOException {
+        var next = state().withIntactOn(stamp);
+        redis.commit(next);
+        state = next;
     }
 
     /**
@@ -361,7 +375,7 @@ public final class RedisExporter {
      * @return whether no key is outdated
      */
     private boolean round(String note) throws IOException {
-        roundNanos = clock.nanos();
+        roundNanos = host.nanos();
         long rowsBefore = state().rows();
         copyOutdatedKeys();
         if (state().follows()) {
@@ -385,26 +399,35 @@ public final class RedisExporter {
     }
 
     private void awaitNextRound() {
-        pause(MIN_ROUND.minusNanos(clock.nanos() - roundNanos));
+        pause(MIN_ROUND.minusNanos(host.nanos() - roundNanos));
     }
 
     private String lag() {
-        return String.format(Locale.ROOT, "lag %.1f s", (clock.nanos() - reachedNanos) / 1e9);
+        return String.format(Locale.ROOT, "lag %.1f s", (host.nanos() - reachedNanos) / 1e9);
     }
 
     /** Compares both sides at the end. Returns false if keys have changed meanwhile, or are being repaired. */
-    private boolean isEqual(Check check) throws IOException {
+    private boolean isEqual(Mode mode, Check check) throws IOException {
+        long rowsBefore = state().rows();
         var found = compare(check);
-        if (found.different() > 0 && check != Check.REPAIR) {
+        if (found.isEqual()) {
+            return true;
+        } else if (mode == Mode.COPY) {
+            throw new TransferFailure(
+                    address + MAY_LACK_KEYS + ", and no longer equals the table" + RedisDatabase.START_AGAIN);
+        } else if (found.different() == 0 && state().rows() != rowsBefore) {
+            // The table's writers have started again, so the export waits for them.
+            return false;
+        } else if (found.different() > 0 && check != Check.REPAIR) {
             throw new TransferFailure(found.describe() + ", because Redis has evicted or lost keys, or a client has"
                     + " written to it. The export is not finished. '--finish --repair' makes these keys in Redis equal"
                     + " to the table");
-        } else if (found.different() > 0 && ++repairs > REPAIRS) {
-            throw new TransferFailure(found.describe() + ", although they were copied again. Stop the clients that"
-                    + " write to Redis, and run '--finish --repair' again. To accept Redis as it is, delete its keys"
-                    + " that begin with '" + RedisDatabase.STATE_KEY.toStringUtf8() + "'");
+        } else if (check != Check.REPAIR || ++repairs > REPAIRS) {
+            throw new TransferFailure(found.different() + found.changing() + " keys keep changing in Redis, or differ"
+                    + " although they were copied again. Stop the clients that write to Redis, and run"
+                    + " '--finish --repair' again. " + RedisDatabase.ACCEPT);
         }
-        return found.isEqual();
+        return false;
     }
 
     private Comparison.Result compare(Check check) throws IOException {
@@ -416,7 +439,7 @@ public final class RedisExporter {
     private final class Comparing implements Comparison.Listener {
         private final Check check;
         private long keys;
-        private long followedNanos = clock.nanos();
+        private long followedNanos = host.nanos();
 
         Comparing(Check check) {
             this.check = check;
@@ -426,7 +449,7 @@ public final class RedisExporter {
         public void compared(long count) throws IOException {
             checkStopped();
             keys = count;
-            if (clock.nanos() - followedNanos >= COMPARING_BETWEEN_ROUNDS.toNanos()) {
+            if (host.nanos() - followedNanos >= COMPARING_BETWEEN_ROUNDS.toNanos()) {
                 awaitFollower();
             }
         }
@@ -435,17 +458,25 @@ public final class RedisExporter {
         public void awaitFollower() throws IOException {
             awaitNextRound();
             round(String.format(Locale.ROOT, "  %,d keys compared", keys));
-            followedNanos = clock.nanos();
+            followedNanos = host.nanos();
         }
 
         @Override
         public void differ(Map<ByteString, String> differences) throws IOException {
             differences.forEach(listener::differs);
+            repair(differences.keySet());
+        }
+
+        /** A key that is written all the time may differ too, and no comparison would ever show it. */
+        @Override
+        public void changing(Set<ByteString> unknown) throws IOException {
+            repair(unknown);
+        }
+
+        private void repair(Set<ByteString> doubtful) throws IOException {
             if (check == Check.REPAIR) {
                 // No table has the empty key, and a read of it would be a read of the whole partition.
-                differences
-                        .keySet()
-                        .forEach(key -> redis.add(key.isEmpty() ? RedisEdit.delete(key) : RedisEdit.copyAgain(key)));
+                doubtful.forEach(key -> redis.add(key.isEmpty() ? RedisEdit.delete(key) : RedisEdit.copyAgain(key)));
                 redis.flush();
             }
         }
@@ -542,13 +573,10 @@ public final class RedisExporter {
     }
 
     private BackupEnd receiveSnapshot(PartitionStream stream) throws IOException {
-        snapshot.clear();
-        beginOf(stream);
-        var record = next(stream);
-        for (; !record.hasEnd(); record = next(stream)) {
-            snapshot.add(record.getEvents());
+        if (next(stream).getBegin().getTableEpoch() != state().tableEpoch()) {
+            throw tableReplaced();
         }
-        return record.getEnd();
+        return snapshot.receive(() -> next(stream));
     }
 
     /**
@@ -622,24 +650,29 @@ public final class RedisExporter {
                 bytes += events.getSerializedSize();
             });
         }
-        if (outcome instanceof BinlogCursor.TableReplaced) {
-            throw tableReplaced();
-        }
         if (!(outcome instanceof BinlogCursor.Advanced read)) {
-            throw new TransferFailure("partition " + partition + " no longer has the changes that Redis lacks,"
-                    + " because its binlog is too short (aitta.replication.retention-size) or it went through a"
-                    + " forced recovery" + RedisDatabase.START_AGAIN);
+            throw outcome instanceof BinlogCursor.Lost lost ? changesLost(partition, lost) : tableReplaced();
         }
         var next = state().afterChanges(partition, read, changes.size());
         if (!next.equals(state)) {
             if (!changes.stream().allMatch(RedisExporter::isExpiry)) {
-                writtenNanos = clock.nanos();
+                writtenNanos = host.nanos();
             }
             RedisEdits.of(deleteRanges(changes), lists).forEach(redis::add);
             redis.commit(next).keySet().forEach(copiedAt::remove);
             state = next;
         }
         return read;
+    }
+
+    private TransferFailure changesLost(int partition, BinlogCursor.Lost lost) {
+        if (lost.isFork()) {
+            return new TransferFailure("partition " + partition + " has lost writes, in a forced recovery or because"
+                    + " its disk was put back, and Redis may have their only copy. " + RedisDatabase.ACCEPT
+                    + ". To accept the table as it is, flush the database in Redis and start again without --resume");
+        }
+        return new TransferFailure("partition " + partition + " no longer has the changes that Redis lacks, because"
+                + " its binlog is too short (aitta.replication.retention-size)" + RedisDatabase.START_AGAIN);
     }
 
     private static boolean isExpiry(Event change) {
@@ -711,14 +744,6 @@ public final class RedisExporter {
         return ReadPartitionRequest.newBuilder().setTable(table).setPartition(partition);
     }
 
-    private BackupBegin beginOf(PartitionStream stream) {
-        var begin = next(stream).getBegin();
-        if (begin.getTableEpoch() != state().tableEpoch()) {
-            throw tableReplaced();
-        }
-        return begin;
-    }
-
     private TransferFailure tableReplaced() {
         return new TransferFailure("table '" + table + "' was dropped and created again" + RedisDatabase.START_AGAIN);
     }
@@ -729,7 +754,7 @@ public final class RedisExporter {
     }
 
     private void pause(Duration time) {
-        clock.sleep(time);
+        host.sleep(time);
         checkStopped();
     }
 

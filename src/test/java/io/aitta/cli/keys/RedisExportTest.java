@@ -11,6 +11,7 @@ import io.aitta.client.KeyRange;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -160,7 +161,9 @@ class RedisExportTest extends SingleNodeFixture {
         assertEqual();
     }
 
+    /** ComparisonTest has the same in virtual time. */
     @Test
+    @Tag("nightly")
     void verifyLooksAgainAtKeysThatChangeAndItsAdviceRepairsADifference() {
         write("SET damaged v", "SET late v");
         followUntilCopied();
@@ -294,20 +297,39 @@ class RedisExportTest extends SingleNodeFixture {
     }
 
     @Test
-    void anExportThatTheBinlogHasLeftBehindStartsAgain() {
+    void anExportWhosePositionIsOfAnotherHistoryStartsAgain() {
         write("SET key v");
         followUntilCopied();
-        // To the node, a position beyond its log is the same as one that it has dropped.
+        // After a disk was put back, the log is shorter than the position, or has another change at its index.
         String state = (String) valkey.call("GET", "aitta:export");
-        valkey.call("SET", "aitta:export", state.replace("\"index\":", "\"index\":99999"));
-        assertThat(shell.runLine(export("--follow --resume")).err())
-                .contains("no longer has the changes", "flush the database in Redis and start again without --resume");
+        for (String other : List.of(
+                state.replace("\"index\":", "\"index\":99999"),
+                state.replaceAll("\"fingerprint\":-?\\d\\d+", "\"fingerprint\":54"))) {
+            valkey.call("SET", "aitta:export", other);
+            assertThat(shell.runLine(export("--finish --skip-verify")).err())
+                    .contains("has lost writes", "their only copy", "flush the database in Redis and start again");
+        }
         valkey.call("SET", "aitta:export", "interrupted");
         assertThat(shell.runLine(export("--follow --resume")).err()).contains("holds no state", "flush the database");
 
         valkey.call("FLUSHDB");
         followUntilCopied();
         finish();
+        assertEqual();
+    }
+
+    @Test
+    void anExportOfRelease020IsFinishedWithAComparison() {
+        write("SET key v");
+        followUntilCopied();
+        String state = (String) valkey.call("GET", "aitta:export");
+        valkey.call("SET", "aitta:export", state.replaceAll(",\"(fingerprint|intactOn)\":[^,}]*", ""));
+        write("SET later v");
+
+        var finished = shell.runLine(export("--finish --skip-verify"));
+
+        assertThat(finished.status()).as(finished.err()).isZero();
+        assertThat(finished.err()).contains("compares all keys even with --skip-verify");
         assertEqual();
     }
 

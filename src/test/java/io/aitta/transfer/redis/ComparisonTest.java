@@ -7,12 +7,15 @@ import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
+import io.aitta.cli.keys.ExactContent;
 import io.aitta.transfer.redis.Comparison.Result;
 import io.aitta.transfer.redis.RedisExporter.Check;
 import io.aitta.transfer.redis.RedisExporter.Mode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
@@ -27,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ComparisonTest extends SingleNodeFixture {
     private final RespClient table = new RespClient(aitta.redisAddress());
     private final Map<String, String> differences = new TreeMap<>();
+    private final List<String> warnings = new ArrayList<>();
 
     @TempDir
     private Path directory;
@@ -101,6 +105,34 @@ class ComparisonTest extends SingleNodeFixture {
         assertThat(redis.call("DBSIZE")).isEqualTo(1L);
     }
 
+    @Test
+    void finishFailsOnAKeyThatAClientKeepsWritingInRedis() throws IOException {
+        export(Mode.FOLLOW, Check.COMPARE, () -> {});
+
+        assertThatThrownBy(() -> export(Mode.FINISH, Check.COMPARE, () -> redis.call("INCR", "foreign")))
+                .hasMessageContainingAll("1 keys keep changing in Redis", "run '--finish --repair' again");
+    }
+
+    @Test
+    void aRestartThatHidesAnEvictionForcesAComparisonUnlessAFollowHasRepairedAllKeys() throws IOException {
+        table.call("MSET", "evicted", "v", "cold", "v");
+        table.call("RPUSH", "hot", "a");
+        export(Mode.FOLLOW, Check.COMPARE, () -> {});
+        redis.call("DEL", "evicted", "hot");
+        redis.call("SAVE");
+        server.close();
+        start();
+
+        assertThatThrownBy(() -> export(Mode.FINISH, Check.SKIP, () -> {})).hasMessageContaining("2 of 3 keys differ");
+        assertThat(warnings).singleElement().asString().contains("has restarted", "'--follow --resume --repair'");
+        export(Mode.FOLLOW, Check.REPAIR, () -> table.call("RPUSH", "hot", "b"));
+        redis.call("CONFIG", "RESETSTAT");
+        export(Mode.FINISH, Check.SKIP, () -> {});
+
+        assertThat((String) redis.call("INFO", "commandstats")).doesNotContain("cmdstat_scan");
+        assertThat(ExactContent.of(redis)).hasSize(3).isEqualTo(ExactContent.of(table));
+    }
+
     private static RedisAddress address(RealRedis of) {
         return RedisAddress.parse("redis://127.0.0.1:" + of.address().getPort(), null, null);
     }
@@ -125,7 +157,7 @@ class ComparisonTest extends SingleNodeFixture {
         });
     }
 
-    /** Runs an export without pauses. A {@link Mode#FOLLOW} is stopped after its first round. */
+    /** Runs an export without pauses. A {@link Mode#FOLLOW} is stopped after its first round, or its comparison. */
     private void export(Mode mode, Check check, Runnable afterRound) throws IOException {
         var exporter = new RedisExporter[1];
         var listener = new RedisExporter.Listener() {
@@ -135,7 +167,7 @@ class ComparisonTest extends SingleNodeFixture {
             @Override
             public void followed(long rows, String lag) {
                 afterRound.run();
-                if (mode == Mode.FOLLOW) {
+                if (mode == Mode.FOLLOW && check != Check.REPAIR) {
                     exporter[0].stop();
                 }
             }
@@ -144,11 +176,16 @@ class ComparisonTest extends SingleNodeFixture {
             public void differs(ByteString key, String how) {}
 
             @Override
-            public void warn(String sentence) {}
+            public void warn(String sentence) {
+                warnings.add(sentence);
+                if (sentence.contains("keys differ")) {
+                    exporter[0].stop();
+                }
+            }
         };
-        var clock = new VirtualClock(() -> {});
+        var host = new SimulatedExportHost(() -> {}, () -> false);
         exporter[0] =
-                new RedisExporter(aitta.client(), "default", Duration.ofSeconds(30), address(server), listener, clock);
-        exporter[0].run(mode, false, check);
+                new RedisExporter(aitta.client(), "default", Duration.ofSeconds(30), address(server), listener, host);
+        exporter[0].run(mode, true, check);
     }
 }

@@ -50,7 +50,9 @@ final class ExportSimulation implements RedisExporter.Listener {
         /** Any key is evicted, perhaps one of the export's own. The policy that allows it may be reverted at once. */
         EVICTION,
         FOREIGN_WRITE,
-        SECOND_EXPORTER
+        SECOND_EXPORTER,
+        /** The exporter reconnects, and its temporary directory is full from then on. */
+        FULL_DISK
     }
 
     enum Scenario {
@@ -67,6 +69,7 @@ final class ExportSimulation implements RedisExporter.Listener {
         ITEM_IS_INSERTED_ON_THE_WRONG_SIDE,
         LARGE_KEY_IS_WRITTEN_IN_PLACE,
         EVICTIONS_ARE_IGNORED,
+        RESTARTS_ARE_IGNORED,
         FINISH_DOES_NOT_COMPARE
     }
 
@@ -98,6 +101,8 @@ final class ExportSimulation implements RedisExporter.Listener {
     private int steps;
     private int writesLeft;
     private int evictions;
+    private int restarts;
+    private volatile boolean isDiskFull;
     private boolean isDamaged;
     private boolean isKilled;
     private boolean isDown;
@@ -214,6 +219,9 @@ final class ExportSimulation implements RedisExporter.Listener {
         if (error.contains("'CONFIG SET maxmemory-policy noeviction'")) {
             allowEviction(false);
         }
+        if (error.contains("free some")) {
+            isDiskFull = false;
+        }
         if (error.contains("flush the database in Redis and start again") || error.contains("keys with FLUSHDB")) {
             redis.call("FLUSHALL");
             startAgain();
@@ -252,7 +260,8 @@ final class ExportSimulation implements RedisExporter.Listener {
     }
 
     private RedisExporter exporter(int port, Runnable onSleep) {
-        return new RedisExporter(stage.aitta, TABLE, DEADLINE, address(port), this, new VirtualClock(onSleep));
+        var host = new SimulatedExportHost(onSleep, () -> isDiskFull);
+        return new RedisExporter(stage.aitta, TABLE, DEADLINE, address(port), this, host);
     }
 
     private static RedisAddress address(int port) {
@@ -331,11 +340,15 @@ final class ExportSimulation implements RedisExporter.Listener {
                 }
             }
             case RESTART -> {
-                redis.call("EVAL", COPY_DATABASE, "0", "1", "0");
+                rollBack();
                 proxy.disconnect();
                 return Optional.empty();
             }
-            case SILENT_ROLLBACK -> redis.call("EVAL", COPY_DATABASE, "0", "1", "0");
+            case SILENT_ROLLBACK -> rollBack();
+            case FULL_DISK -> {
+                isDiskFull = true;
+                return Optional.empty();
+            }
             case EVICTION -> {
                 // An eviction just before the export's last script is as good as one after the export.
                 if (!name.equals("EVAL") || !request.get(6).isEmpty()) {
@@ -352,6 +365,13 @@ final class ExportSimulation implements RedisExporter.Listener {
             case SECOND_EXPORTER -> runSecondExporter();
         }
         return Optional.of(forward(request));
+    }
+
+    /** The next server has older data, another run id, and has evicted nothing. */
+    private void rollBack() {
+        redis.call("EVAL", COPY_DATABASE, "0", "1", "0");
+        restarts++;
+        evictions = 0;
     }
 
     private Optional<RedisReply> kill() {
@@ -404,11 +424,18 @@ final class ExportSimulation implements RedisExporter.Listener {
                     .as("the length of the large list")
                     .matches(length -> length == 0 || length >= ExportWorkload.LARGE_ITEMS);
         }
-        return name.equals("INFO") && bug != Bug.EVICTIONS_ARE_IGNORED
-                ? reply.toBuilder()
-                        .setText(replace(reply.getText(), "\nevicted_keys:0", "\nevicted_keys:" + evictions))
-                        .build()
+        return name.equals("INFO")
+                ? reply.toBuilder().setText(withFaults(reply.getText())).build()
                 : reply;
+    }
+
+    private ByteString withFaults(ByteString info) {
+        if (evictions > 0 && bug != Bug.EVICTIONS_ARE_IGNORED) {
+            info = replace(info, "\nevicted_keys:0", "\nevicted_keys:" + evictions);
+        }
+        return restarts > 0 && bug != Bug.RESTARTS_ARE_IGNORED
+                ? replace(info, "\nrun_id:", "\nrun_id:" + restarts + "-")
+                : info;
     }
 
     private List<ByteString> withBug(List<ByteString> eval) {

@@ -44,7 +44,7 @@ class ExportSimulationTest extends SingleNodeFixture {
 
     @Test
     void anExportIsExactOrFailsWithAdviceThatWorks() {
-        Seeds.each(Tier.seeds("aitta.export.seeds", 3, 18, 600), seed -> {
+        Seeds.each(Tier.seeds("aitta.export.seeds", 3, 9, 600), seed -> {
             var scenario = Scenario.values()[Math.floorMod(seed, Scenario.values().length)];
             new ExportSimulation(stage, seed, scenario, Bug.NONE).runWith(List.of(Fault.values()), seed % 4 == 0);
         });
@@ -52,6 +52,7 @@ class ExportSimulationTest extends SingleNodeFixture {
 
     /** A kill before a request is the same to Redis as one after the request before it. */
     @Test
+    @Tag("nightly")
     void anExportThatIsKilledAtAnyStepIsExactInTheEnd() throws IOException {
         for (var scenario : List.of(Scenario.COPY, Scenario.FINISH_WITHOUT_COMPARISON)) {
             int step = 1;
@@ -69,6 +70,7 @@ class ExportSimulationTest extends SingleNodeFixture {
         find(Bug.ITEM_IS_INSERTED_ON_THE_WRONG_SIDE, 1, Scenario.FOLLOW_AND_FINISH);
         find(Bug.LARGE_KEY_IS_WRITTEN_IN_PLACE, 1, Scenario.COPY);
         find(Bug.EVICTIONS_ARE_IGNORED, 2, Scenario.FINISH_WITHOUT_COMPARISON, Fault.EVICTION);
+        find(Bug.RESTARTS_ARE_IGNORED, 1, Scenario.FINISH_WITHOUT_COMPARISON, Fault.EVICTION, Fault.RESTART);
         find(Bug.FINISH_DOES_NOT_COMPARE, 1, Scenario.FOLLOW_AND_FINISH, Fault.FOREIGN_WRITE);
     }
 

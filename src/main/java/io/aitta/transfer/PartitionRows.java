@@ -1,4 +1,4 @@
-package io.aitta.transfer.redis;
+package io.aitta.transfer;
 
 import static java.util.Objects.requireNonNull;
 
@@ -10,14 +10,12 @@ import io.aitta.kv.codec.RedisEdits;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.HashValue;
+import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
-import io.aitta.transfer.Checkpoint;
-import io.aitta.transfer.Pump;
-import io.aitta.transfer.Row;
-import io.aitta.transfer.RowSplitter;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -31,22 +29,45 @@ import java.util.OptionalLong;
 import java.util.concurrent.CancellationException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The keys in one snapshot of a partition, or one key, as {@code ReadPartition} sends them. The events are buffered in
  * a temporary file, because the rows of all large collections arrive before the keys that tell their types. This also
- * means that a slow Redis does not keep the node's snapshot open. Not thread-safe.
+ * means that a slow target does not keep the node's snapshot open. Not thread-safe.
  */
-final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseable {
+public final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseable {
     /**
      * The key that a row belongs to.
      *
      * @param expiresAtMillis when the key expires, in Unix milliseconds, which may be in the past; 0 if it never
      *     expires
      */
-    record Key(ByteString name, long expiresAtMillis) {}
+    public record Key(ByteString name, long expiresAtMillis) {}
 
+    /** What the rows are for. Only the elements of a stream differ. */
+    public enum Use {
+        FILE,
+        /** See {@link RedisEdits#load}. */
+        COMMANDS
+    }
+
+    /** Opens an empty file that is deleted when it is closed. */
+    public interface TemporaryFiles {
+        FileChannel open() throws IOException;
+    }
+
+    /** The snapshot cannot be buffered or decoded. The message has advice. */
+    public static final class Failure extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        private Failure(String message) {
+            super(message);
+        }
+    }
+
+    private final Use use;
     private final BiConsumer<ByteString, ListIndex> onList;
     private final FileChannel file;
     private long size;
@@ -55,34 +76,52 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
     private long keysPosition = -1;
 
     /** @param onList gets the key and the index of each list that has been read */
-    PartitionRows(BiConsumer<ByteString, ListIndex> onList) {
+    public PartitionRows(TemporaryFiles files, Use use, BiConsumer<ByteString, ListIndex> onList) {
+        this.use = use;
         this.onList = onList;
         try {
-            file = FileChannel.open(
-                    Files.createTempFile("aitta-", ".export"),
-                    StandardOpenOption.READ,
-                    StandardOpenOption.WRITE,
-                    StandardOpenOption.DELETE_ON_CLOSE);
+            file = files.open();
         } catch (IOException e) {
             throw cannotWrite(e);
         }
     }
 
-    private static TransferFailure cannotWrite(IOException cause) {
-        return new TransferFailure("the export cannot write its temporary file in '"
-                + System.getProperty("java.io.tmpdir") + "' (" + cause.getMessage() + "). It needs space for one"
-                + " partition: free some, or add -Djava.io.tmpdir=DIRECTORY to AITTA_JAVA_OPTS, and continue with"
-                + " --resume");
+    public static FileChannel temporaryFile() throws IOException {
+        return FileChannel.open(
+                Files.createTempFile("aitta-", ".export"),
+                StandardOpenOption.READ,
+                StandardOpenOption.WRITE,
+                StandardOpenOption.DELETE_ON_CLOSE);
+    }
+
+    private Failure cannotWrite(IOException cause) {
+        return new Failure("the export cannot write its temporary file in '" + System.getProperty("java.io.tmpdir")
+                + "' (" + cause.getMessage() + "). It needs space for one " + (use == Use.FILE ? "key" : "partition")
+                + ": free some, or add -Djava.io.tmpdir=DIRECTORY to AITTA_JAVA_OPTS");
     }
 
     /** Forgets the snapshot, and frees its disk space. */
-    void clear() throws IOException {
+    public void clear() throws IOException {
         file.truncate(0);
         size = 0;
         keysPosition = -1;
     }
 
-    void add(BackupEvents events) {
+    /**
+     * Replaces the snapshot with that of a response.
+     *
+     * @param records returns the next record after the response's begin, or throws
+     */
+    public BackupEnd receive(Supplier<BackupRecord> records) throws IOException {
+        clear();
+        var record = records.get();
+        for (; !record.hasEnd(); record = records.get()) {
+            add(record.getEvents());
+        }
+        return record.getEnd();
+    }
+
+    private void add(BackupEvents events) {
         if (keysPosition < 0 && !events.getEventsList().stream().allMatch(PartitionRows::isOfLargeValue)) {
             keysPosition = size;
         }
@@ -102,7 +141,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
     }
 
-    boolean isEmpty() {
+    public boolean isEmpty() {
         return keysPosition < 0;
     }
 
@@ -116,6 +155,11 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
 
     @Override
     public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
+        forEach(pump::write);
+    }
+
+    /** Passes on the rows of all keys. The rows have no time to live. */
+    void forEach(BiConsumer<Key, Row> out) throws IOException {
         var largeValues = new Cursor(0);
         var keys = new Cursor(isEmpty() ? size : keysPosition);
         while (keys.event() != null && isOfLargeValue(keys.event())) {
@@ -132,14 +176,14 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
             keys.skipEvent();
             var key = new Key(name, RedisEdits.expiresAtMillis(header));
             if (header.getKind() == Event.Kind.KIND_SET) {
-                pump.write(key, new Row(name, header.getValue(), OptionalLong.empty()));
+                out.accept(key, new Row(name, header.getValue(), OptionalLong.empty()));
             } else {
-                decode(header, rows, row -> pump.write(key, row));
+                decode(header, rows, row -> out.accept(key, row));
                 largeValues = isPacked ? largeValues : rows;
             }
         }
         if (largeValues.event() != null && isOfLargeValue(largeValues.event())) {
-            throw new TransferFailure("the table has rows of a collection without its key; see 'aitta check'");
+            throw new Failure("the table has rows of a collection without its key; see 'aitta check'");
         }
     }
 
@@ -158,7 +202,7 @@ final class PartitionRows implements Pump.Source<PartitionRows.Key>, AutoCloseab
         }
         var codec = new ElementCodec(header.getType());
         var parts = new RowSplitter(key, header.getType(), OptionalLong.empty(), out);
-        if (header.getType() == ValueType.VALUE_TYPE_STREAM) {
+        if (header.getType() == ValueType.VALUE_TYPE_STREAM && use == Use.COMMANDS) {
             decodeStream(header, rows, parts);
         } else if (header.getType() == ValueType.VALUE_TYPE_HASH
                 && !header.getValue().isEmpty()) {

@@ -1,0 +1,41 @@
+package io.aitta.transfer.redis;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+
+/** The machine of an exporter. Its time passes only while the exporter sleeps, and its disk can be full. */
+final class SimulatedExportHost implements RedisExporter.Host {
+    /** The clock oversleeps, so that {@code --finish} needs few idle rounds. */
+    private static final Duration MIN_SLEEP = Duration.ofMillis(600);
+
+    private final Runnable onSleep;
+    private final BooleanSupplier isDiskFull;
+    private long now;
+
+    SimulatedExportHost(Runnable onSleep, BooleanSupplier isDiskFull) {
+        this.isDiskFull = isDiskFull;
+        this.onSleep = onSleep;
+    }
+
+    @Override
+    public long nanos() {
+        return now;
+    }
+
+    @Override
+    public void sleep(Duration time) {
+        now += Math.max(time.toNanos(), MIN_SLEEP.toNanos());
+        onSleep.run();
+    }
+
+    @Override
+    public FileChannel temporaryFile() throws IOException {
+        return isDiskFull.getAsBoolean()
+                ? FileChannel.open(Path.of("/dev/full"), StandardOpenOption.READ, StandardOpenOption.WRITE)
+                : RedisExporter.Host.super.temporaryFile();
+    }
+}

@@ -13,8 +13,8 @@ public final class Checkpoint {
     /**
      * @param what describes the source and the sink. A run can only be resumed with the same description
      * @param database the database of Redis that the cursor belongs to; 0 for other sources
-     * @param cursor the position at which the source continues; empty at the beginning, and for a file, which is
-     *     resumed by skipping as many rows as {@code totals} counts
+     * @param cursor the position at which the source continues; empty at the beginning. For a file, see
+     *     {@link FileRows}
      * @param sinkBytes the size to which a resumed run truncates the sink: see {@link Pump.Sink#flush}
      * @param totals the totals of the rows before this position
      */

@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.dataformat.csv.CsvParser;
 import com.fasterxml.jackson.dataformat.csv.CsvSchema;
@@ -44,7 +45,12 @@ final class CsvReader implements RowReader {
         if (columns == null) {
             return null;
         }
-        List<String> fields = fields();
+        List<String> fields;
+        try {
+            fields = fields();
+        } catch (JsonProcessingException e) {
+            throw e.getOriginalMessage().startsWith("Missing closing quote") ? new IOException(TRUNCATED, e) : e;
+        }
         if (fields == null) {
             return null;
         }

@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -16,10 +17,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The sink of an export to a file or a stream. A resumed export truncates the file to the size in its checkpoint,
- * because the source repeats the rows after the checkpoint, and the file's last row may be partial. Not thread-safe.
+ * because the source repeats the rows after the checkpoint, and the file's last row may be partial.
+ *
+ * <p>The {@linkplain RowFormat#rowEnd end of the last row} is held back until the export is complete. So an import
+ * rejects the output of an export that has failed or was killed, also in a pipe, or in a copy without the checkpoint.
+ * Not thread-safe.
  */
 public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
+    private static final String START_AGAIN = "; start again with --overwrite, and without --resume";
 
     private final OutputStream out;
     /** The file that {@code out} writes to; null for a stream. */
@@ -35,10 +41,14 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         this.file = file;
         this.format = format;
         this.checkpoint = checkpoint;
-        flushedBytes = checkpoint.state().sinkBytes();
-        if (flushedBytes == 0) {
-            buffer.writeBytes(format.header());
-        }
+        flushedBytes = writtenBytes(format, checkpoint);
+        buffer.writeBytes(flushedBytes == 0 ? format.header() : format.rowEnd());
+    }
+
+    /** The size of the file at a checkpoint; 0 if it has no rows. */
+    private static long writtenBytes(RowFormat format, Checkpoint checkpoint) {
+        long bytes = checkpoint.state().sinkBytes();
+        return bytes > format.header().length ? bytes - format.rowEnd().length : 0;
     }
 
     /** Returns the path of the file's checkpoint. */
@@ -59,7 +69,7 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
     public static ExportFile begin(Path file, RowFormat format, String what) throws IOException {
         if (Files.isRegularFile(file) || Files.isDirectory(file)) {
             // Check that the old file is writable, before a checkpoint declares it incomplete.
-            FileChannel.open(file, StandardOpenOption.WRITE).close();
+            lock(file).close();
         }
         // Write the checkpoint first, so that a file without one is always complete.
         var checkpoint = Checkpoint.begin(sidecarOf(file), what);
@@ -77,24 +87,54 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         var checkpoint = Checkpoint.resume(
                 sidecarOf(file),
                 what,
-                other -> "'" + file + "' was started as " + other + "; it cannot be continued as " + what);
+                other -> "'" + file + "' was started as " + other + "; it cannot be continued as " + what
+                        + START_AGAIN);
         if (checkpoint.isEmpty()) {
+            if (Files.exists(file) && endsWithinRow(file)) {
+                throw new IOException("'" + file + "' is incomplete, and its progress file is missing" + START_AGAIN);
+            }
             return Optional.empty();
         }
-        long written = checkpoint.get().state().sinkBytes();
+        long written = writtenBytes(format, checkpoint.get());
         long there = Files.exists(file) ? Files.size(file) : 0;
         if (there < written) {
             throw new IOException("'" + file + "' has " + there + " bytes, but " + written
-                    + " were written; the export cannot be continued");
+                    + " were written" + START_AGAIN);
         }
         return Optional.of(open(file, format, checkpoint.get()));
     }
 
     private static ExportFile open(Path file, RowFormat format, Checkpoint checkpoint) throws IOException {
-        long size = checkpoint.state().sinkBytes();
-        var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        long size = writtenBytes(format, checkpoint);
+        var channel = lock(file);
         channel.truncate(size).position(size);
         return new ExportFile(Channels.newOutputStream(channel), channel, format, checkpoint);
+    }
+
+    /** Opens the file for writing. Two exports would mix their rows in it, and both would succeed. */
+    private static FileChannel lock(Path file) throws IOException {
+        var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        boolean isTaken;
+        try {
+            isTaken = channel.tryLock() == null;
+        } catch (OverlappingFileLockException inThisProcess) {
+            isTaken = true;
+        } catch (IOException fileSystemHasNoLocks) {
+            isTaken = false;
+        }
+        if (isTaken) {
+            channel.close();
+            throw new IOException("another export is writing it; wait for that export, or stop it");
+        }
+        return channel;
+    }
+
+    private static boolean endsWithinRow(Path file) throws IOException {
+        try (var in = Files.newInputStream(file)) {
+            in.skipNBytes(Math.max(0, Files.size(file) - 1));
+            int last = in.read();
+            return last >= 0 && last != '\n';
+        }
     }
 
     public Checkpoint checkpoint() {
@@ -121,12 +161,24 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
 
     @Override
     public long flush() throws IOException {
-        buffer.writeTo(out);
+        writeAllBut(format.rowEnd().length);
+        return bytes();
+    }
+
+    @Override
+    public void finish() throws IOException {
+        writeAllBut(0);
+    }
+
+    private void writeAllBut(int heldBytes) throws IOException {
+        byte[] bytes = buffer.toByteArray();
+        int count = Math.max(0, bytes.length - heldBytes);
+        out.write(bytes, 0, count);
         out.flush();
-        flushedBytes += buffer.size();
+        flushedBytes += count;
         // Allocate a new buffer, so that the memory taken by a large row is released.
         buffer = new ByteArrayOutputStream();
-        return flushedBytes;
+        buffer.write(bytes, count, bytes.length - count);
     }
 
     @Override

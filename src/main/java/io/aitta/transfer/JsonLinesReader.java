@@ -40,8 +40,14 @@ final class JsonLinesReader implements RowReader {
             int from = start;
             start = Math.min(end, from + length + 1);
             line++;
-            if (!isBlank(from, length)) {
+            if (isBlank(from, length)) {
+                continue;
+            }
+            try {
                 return parse(buffer, from, length);
+            } catch (Row.InvalidRowException e) {
+                boolean isCutOff = from + length == end && buffer[from] == '{' && buffer[end - 1] != '}';
+                throw isCutOff ? new Row.InvalidRowException(TRUNCATED) : e;
             }
         }
         return null;

@@ -3,6 +3,7 @@ package io.aitta.transfer;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.codec.ListIndex;
 import io.aitta.kv.codec.ListIndexes;
@@ -13,6 +14,7 @@ import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
@@ -23,9 +25,11 @@ import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -67,6 +71,13 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
         }
     }
 
+    /** The time after which a read from a silent node is aborted. */
+    public static final Duration SILENCE = Duration.ofSeconds(10);
+
+    /** The rejections after which another attempt may succeed: a snapshot was lost, or a split is in progress. */
+    private static final Set<ErrorReason> TEMPORARY =
+            Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED, ErrorReason.BAD_PARTITIONS);
+
     private final Use use;
     private final BiConsumer<ByteString, ListIndex> onList;
     private final FileChannel file;
@@ -94,6 +105,13 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
                 StandardOpenOption.DELETE_ON_CLOSE);
     }
 
+    /** Whether a read of a partition that has failed in this way may succeed later. */
+    public static boolean isTemporary(Exception failure) {
+        return !(failure instanceof Rejected rejected)
+                || rejected.kind() == Rejected.Kind.EXHAUSTED
+                || TEMPORARY.contains(rejected.reason());
+    }
+
     private Failure cannotWrite(IOException cause) {
         return new Failure("the export cannot write its temporary file in '" + System.getProperty("java.io.tmpdir")
                 + "' (" + cause.getMessage() + "). It needs space for one " + (use == Use.FILE ? "key" : "partition")
@@ -110,7 +128,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
     /**
      * Replaces the snapshot with that of a response.
      *
-     * @param records returns the next record after the response's begin, or throws
+     * @param records returns the next record of the response, or throws
      */
     public BackupEnd receive(Supplier<BackupRecord> records) throws IOException {
         clear();

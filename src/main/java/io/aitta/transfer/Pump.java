@@ -50,6 +50,9 @@ public final class Pump<O> {
             return 0;
         }
 
+        /** Is called after the last row of a complete run. */
+        default void finish() throws IOException {}
+
         /** Makes what was flushed durable. */
         default void sync() throws IOException {}
     }
@@ -159,7 +162,11 @@ public final class Pump<O> {
         }
         window.settle();
         sink.flush();
-        return hasReadAll && !hasFailed;
+        boolean isComplete = hasReadAll && !hasFailed;
+        if (isComplete) {
+            sink.finish();
+        }
+        return isComplete;
     }
 
     // ---- for the source, which must let the unchecked exceptions of these methods pass ----------------------------

@@ -33,7 +33,7 @@ import java.util.Optional;
  */
 public enum RowFormat {
     /** One JSON object on each line. */
-    JSONL {
+    JSONL("}\n") {
         @Override
         byte[] header() {
             return new byte[0];
@@ -71,7 +71,7 @@ public enum RowFormat {
     },
 
     /** Comma-separated values (RFC 4180). The first line names the columns. Lines end with a newline alone. */
-    CSV {
+    CSV("\"\n") {
         @Override
         byte[] header() {
             return (String.join(",", COLUMNS) + "\n").getBytes(StandardCharsets.UTF_8);
@@ -139,6 +139,17 @@ public enum RowFormat {
             .addColumns(COLUMNS, CsvSchema.ColumnType.STRING)
             .build()
             .withLineSeparator("\n");
+
+    private final String rowEnd;
+
+    RowFormat(String rowEnd) {
+        this.rowEnd = rowEnd;
+    }
+
+    /** The last bytes of each row that {@link #write} writes. A row without them is invalid. */
+    byte[] rowEnd() {
+        return rowEnd.getBytes(StandardCharsets.UTF_8);
+    }
 
     /** Returns the file header. */
     abstract byte[] header();

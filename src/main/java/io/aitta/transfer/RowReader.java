@@ -5,6 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads rows, one at a time. Not thread-safe. */
 interface RowReader {
+    String TRUNCATED = "the input ends within a row: it is truncated, or its export has not completed";
+
     /**
      * Returns the next row; null at the end.
      *

@@ -78,11 +78,8 @@ public final class RowWriter implements Pump.Sink<Object> {
         var last = attempts.getIfPresent(row.key());
         if (row.offset() > 0 && (last == null ? ifAbsent : !last.written && last.offset != row.offset())) {
             return ifAbsent && (last == null || last.mayBeOwn)
-                    ? CompletableFuture.failedStage(
-                            new Rejected(
-                                    Rejected.Kind.PRECONDITION,
-                                    ErrorReason.MALFORMED_REQUEST,
-                                    "the key exists, but an interrupted attempt may have left it incomplete; if so, delete it and import it again"))
+                    ? incomplete("the key exists, but an interrupted attempt may have left it incomplete; if so, delete"
+                            + " it and import it again")
                     : CompletableFuture.completedStage(false);
         }
         long beganNanos = row.offset() == 0 || last == null ? System.nanoTime() : last.beganNanos;
@@ -92,13 +89,24 @@ public final class RowWriter implements Pump.Sink<Object> {
                         new Attempt(row.offset(), failure == null && written, resumed || last != null, beganNanos)));
     }
 
+    private static CompletionStage<Boolean> incomplete(String problem) {
+        return CompletableFuture.failedStage(
+                new Rejected(Rejected.Kind.PRECONDITION, ErrorReason.MALFORMED_REQUEST, problem));
+    }
+
     /**
      * Writes a row, with its time to live reduced by the time since the key's first row. A later row of a hash creates
      * the key again if it is missing, which must not prolong the key's life.
      */
     private CompletionStage<Boolean> writeAfter(Row row, long elapsedMillis) {
-        if (row.offset() == 0 || row.remainingMillis().isEmpty()) {
+        if (row.offset() == 0) {
             return write(row);
+        } else if (row.remainingMillis().isEmpty()) {
+            return write(row)
+                    .thenCompose(written -> written
+                            ? CompletableFuture.completedStage(true)
+                            : incomplete("this row continues a key that the table does not have; import the key again"
+                                    + " from its row with offset 0"));
         }
         long left = row.remainingMillis().getAsLong() - elapsedMillis;
         return left <= 0 ? CompletableFuture.completedStage(false) : write(row.expiringAfter(left));

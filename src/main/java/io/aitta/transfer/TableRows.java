@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import com.google.common.base.Suppliers;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.ScanEntry;
@@ -13,10 +14,12 @@ import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The rows of a table scan, as the source of an export. While one page is written the next is fetched, and no more than
@@ -25,10 +28,17 @@ import java.util.function.Function;
  * @param pages fetches the page after a cursor. The scan must continue even if its snapshot is lost; see {@link
  *     io.aitta.client.AittaTable#scanPage}
  * @param commands runs a Redis command, and waits for its reply
+ * @param snapshots reads the collections that do not fit into one reply. If empty, they are read in pages, which needs
+ *     no primary
  */
 public record TableRows(
-        Function<ByteString, CompletionStage<ScanPage>> pages, Function<List<ByteString>, RedisReply> commands)
+        Function<ByteString, CompletionStage<ScanPage>> pages,
+        Function<List<ByteString>, RedisReply> commands,
+        Optional<KeySnapshots> snapshots)
         implements Pump.Source<Object> {
+    /** A reply of PTTL. */
+    private static final long NEVER_EXPIRES = -1;
+
     /** @throws AittaException if a page cannot be fetched */
     @Override
     public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
@@ -40,7 +50,9 @@ public record TableRows(
             if (!page.isLast()) {
                 coming = pages.apply(cursor);
             }
-            page.entries().forEach(entry -> read(entry, row -> pump.write(new Object(), row)));
+            for (ScanEntry entry : page.entries()) {
+                read(entry, pump);
+            }
             if (page.isLast()) {
                 // No checkpoint: the empty cursor of the last page would mean the beginning.
                 return;
@@ -67,7 +79,8 @@ public record TableRows(
         }
     }
 
-    private void read(ScanEntry entry, Consumer<Row> rows) {
+    private void read(ScanEntry entry, Pump<Object> pump) throws IOException {
+        Consumer<Row> rows = row -> pump.write(new Object(), row);
         var rest = entry.value().timeToLive().stream()
                 .mapToLong(Duration::toMillis)
                 .findAny();
@@ -76,8 +89,46 @@ public record TableRows(
             return;
         }
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
-        readElements(commands, entry.key(), entry.type(), splitter::add);
+        if (snapshots.isEmpty()) {
+            readElements(commands, entry.key(), entry.type(), splitter::add);
+        } else if (!readAtOnce(entry, splitter::add)) {
+            readSnapshot(entry.key(), pump::checkStopped, rows);
+        }
         splitter.flush();
+    }
+
+    /** Returns false, and passes on nothing, if the collection needs several replies or has another type by now. */
+    private boolean readAtOnce(ScanEntry entry, Consumer<Element> out) {
+        RedisReply part;
+        try {
+            part = commands.apply(dumpPart(entry.key(), entry.type(), ByteString.EMPTY));
+        } catch (AittaException.Rejected e) {
+            if (e.reason() != ErrorReason.WRONG_TYPE) {
+                throw e;
+            }
+            return false;
+        }
+        boolean isWhole = part.getElements(0).getText().isEmpty();
+        if (isWhole) {
+            DumpCommands.elementsOf(part).forEach(out);
+        }
+        return isWhole;
+    }
+
+    private void readSnapshot(ByteString key, Runnable checkStopped, Consumer<Row> rows) throws IOException {
+        // The snapshot has the expiry time by the cluster's clock, so the cluster is asked how much of it remains.
+        Supplier<Long> remaining = Suppliers.memoize(
+                () -> commands.apply(Element.of("PTTL", key).items()).getInteger());
+        snapshots.orElseThrow().read(key, checkStopped, (stored, row) -> {
+            long millis = stored.expiresAtMillis() == 0 ? NEVER_EXPIRES : remaining.get();
+            if (millis == NEVER_EXPIRES || millis > 0) {
+                rows.accept(millis > 0 ? row.expiringAfter(millis) : row);
+            }
+        });
+    }
+
+    private static List<ByteString> dumpPart(ByteString key, ValueType type, ByteString cursor) {
+        return Element.of("DUMPPART", key, ValueTypes.name(type), cursor).items();
     }
 
     /** Reads a collection in pages. A missing key has no elements. */
@@ -85,8 +136,7 @@ public record TableRows(
             Function<List<ByteString>, RedisReply> commands, ByteString key, ValueType type, Consumer<Element> out) {
         var cursor = ByteString.EMPTY;
         do {
-            var part = commands.apply(
-                    Element.of("DUMPPART", key, ValueTypes.name(type), cursor).items());
+            var part = commands.apply(dumpPart(key, type, cursor));
             cursor = part.getElements(0).getText();
             DumpCommands.elementsOf(part).forEach(out);
         } while (!cursor.isEmpty());

@@ -50,8 +50,28 @@ class ExportFileTest {
         try (var export = ExportFile.resume(file, RowFormat.JSONL, WHAT).orElseThrow()) {
             assertThat(export.checkpoint().state().cursor()).asString().isEqualTo("there");
             assertThat(export.checkpoint().state().totals().rows()).isEqualTo(1);
+            export.finish();
             assertThat(file).content().isEqualTo(line("a"));
         }
+    }
+
+    @Test
+    void aFileWhoseProgressFileIsLostDoesNotPassForComplete() throws IOException {
+        Files.delete(ExportFile.sidecarOf(file));
+        assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, WHAT))
+                .hasMessageContainingAll("is incomplete", "start again with --overwrite");
+    }
+
+    @Test
+    void onlyOneExportWritesAFile() throws IOException {
+        try (var first = ExportFile.resume(file, RowFormat.JSONL, WHAT).orElseThrow()) {
+            assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, WHAT))
+                    .hasMessageContaining("another export is writing it");
+            assertThatThrownBy(() -> ExportFile.begin(file, RowFormat.JSONL, WHAT))
+                    .hasMessageContaining("another export is writing it");
+            first.finish();
+        }
+        assertThat(file).content().isEqualTo(line("a"));
     }
 
     @ParameterizedTest
@@ -69,6 +89,6 @@ class ExportFileTest {
         assertThatThrownBy(() -> ExportFile.resume(file, RowFormat.JSONL, WHAT))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining(ExportFile.sidecarOf(file).toString());
-        assertThat(file).content().isEqualTo(line("a") + line("b"));
+        assertThat(file).content().isEqualTo(line("a") + line("b").replace("}\n", ""));
     }
 }

@@ -16,6 +16,8 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.transfer.ExportFile;
+import io.aitta.transfer.KeySnapshots;
+import io.aitta.transfer.PartitionRows;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.TableRows;
@@ -28,6 +30,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -42,9 +45,10 @@ import picocli.CommandLine.Option;
                     + "values that are not UTF-8 are in base64. Each partition is exported from a snapshot, one "
                     + "partition after the other. Keys that exist all the time are exported exactly once.",
             "A collection has one or more rows with its type, the offset of the row's first element, and an array "
-                    + "of elements as the value. Collections are read as they are now, not from the snapshot.",
+                    + "of elements as the value. Each collection is read as of one later point in time. With "
+                    + "--consistency eventual, a large one is read in pages while it may change.",
             "FILE.progress records the progress, and --resume continues from there after an "
-                    + "interruption. A FILE without FILE.progress is complete.",
+                    + "interruption. Until the export is complete, its last row is cut off, so 'import' rejects it.",
             "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types into that database "
                     + "of Redis or Valkey (default: 0), which must be empty. The password can also be in "
                     + "REDISCLI_AUTH. Until the export is complete, the key aitta:export there records the progress.",
@@ -151,7 +155,7 @@ final class ExportCommand extends CliCommand {
      * and compared on resume.
      */
     private String description(RowFormat format) {
-        return format.word() + " of table " + settings().table()
+        return format.word() + " of " + TransferMixin.identityOf(settings().table(), TransferMixin.topologyOf(this))
                 + (prefix == null ? "" : ", prefix " + prefix)
                 + (tag == null ? "" : ", tag " + tag);
     }
@@ -165,9 +169,11 @@ final class ExportCommand extends CliCommand {
         AittaTable table = reads.applyTo(table());
         KeyRange range = range();
         progress.start();
+        var snapshots = new KeySnapshots(client(), settings().table(), () -> TransferMixin.topologyOf(this));
         var source = new TableRows(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor),
-                command -> table.execute(command).await());
+                command -> table.execute(command).await(),
+                reads.isEventual() ? Optional.empty() : Optional.of(snapshots));
         var pump = new Pump<>(file, file.checkpoint(), failure -> false, totals -> {
             // Redrawing the progress would erase rows that go to the same terminal.
             if (!transfer.isPipe() || !io().terminal()) {
@@ -179,6 +185,8 @@ final class ExportCommand extends CliCommand {
             progress.finish(pump.totals().rows(), file.bytes());
             report(new Result(pump.totals().rows(), file.bytes(), complete));
             return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
+        } catch (PartitionRows.Failure e) {
+            throw CommandException.rejected(e.getMessage() + (transfer.isPipe() ? "" : ", and continue with --resume"));
         } catch (AittaException e) {
             throw transfer.isPipe() || e.reason() == ErrorReason.TABLE_NOT_FOUND
                     ? e

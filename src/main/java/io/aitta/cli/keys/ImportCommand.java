@@ -161,7 +161,7 @@ final class ImportCommand extends CliCommand {
         if (Files.exists(ExportFile.sidecarOf(path))) {
             throw CommandException.badInput(
                     Text.quote(ExportFile.sidecarOf(path).toString())
-                            + " says that the export of this file is incomplete; finish it with 'export --resume', or remove that file");
+                            + " says that the export of this file is incomplete; finish it with 'export --resume'");
         }
         return Files.newInputStream(path);
     }
@@ -172,7 +172,9 @@ final class ImportCommand extends CliCommand {
         var checkpoint = transfer.isPipe()
                 ? Checkpoint.none()
                 : FileRows.checkpoint(
-                        progressFile(transfer.path()), "table " + settings().table(), resume);
+                        progressFile(transfer.path()),
+                        TransferMixin.identityOf(settings().table(), TransferMixin.topologyOf(this)),
+                        resume);
         long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
         var read = new CountingInputStream(in);
         var pump = new Pump<FileRows.Line>(
@@ -181,6 +183,10 @@ final class ImportCommand extends CliCommand {
                 this::skipsLine,
                 totals -> progress.update(totals.rows(), read.getCount(), read.getCount(), size));
         var before = pump.totals();
+        if (before.failed() > 0) {
+            warn(before.failed() + " rows were skipped before the import was resumed");
+            worst = ExitStatus.BAD_INPUT;
+        }
         try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
             boolean complete = pump.run(new FileRows(new BufferedInputStream(read, 1 << 16), format));
             long rows = checkpoint.state().totals().rows();
@@ -263,9 +269,12 @@ final class ImportCommand extends CliCommand {
                             database -> new RowWriter(open(tableOf(database)), ifAbsent, transfer.resume()))
                     .write(key, row);
             try (var source = new RedisRows(address)) {
+                source.caveat().ifPresent(this::warn);
+                String into = tableOf(address.database().orElse(0)) + " of cluster "
+                        + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
                 var pump = new Pump<RedisRows.Key>(
                         tables,
-                        source.checkpoint(file, tableOf(address.database().orElse(0)), transfer.resume()),
+                        source.checkpoint(file, into, transfer.resume()),
                         this::skipsKey,
                         totals -> progressed(totals.rows(), totals.bytes(), source.totalKeys()));
                 try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
@@ -295,7 +304,10 @@ final class ImportCommand extends CliCommand {
             }
             progress.enable();
             var work = new LiveImport(address, this, file, "skip".equals(onError));
-            try (var interrupts = InterruptHandler.onCtrlC(work::stop)) {
+            try (var interrupts = InterruptHandler.onCtrlC(() -> {
+                work.stop();
+                verify.stop();
+            })) {
                 return finish ? work.finish() : work.run(transfer.resume());
             }
         }

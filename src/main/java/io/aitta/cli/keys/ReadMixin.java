@@ -38,6 +38,10 @@ public final class ReadMixin {
         return table.withConsistency(consistency());
     }
 
+    boolean isEventual() {
+        return "eventual".equals(consistency);
+    }
+
     private Consistency consistency() {
         String level = consistency == null ? "default" : consistency;
         if (maxStaleness != null && !level.equals("eventual")) {

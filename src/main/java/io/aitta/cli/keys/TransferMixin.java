@@ -1,8 +1,12 @@
 package io.aitta.cli.keys;
 
+import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.text.Text;
 import io.aitta.config.LocalPaths;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.redis.RedisAddress;
 import java.nio.file.Path;
@@ -71,6 +75,23 @@ final class TransferMixin {
             throw CommandException.badInput("--resume needs a file; a pipe cannot be resumed");
         }
         return resume;
+    }
+
+    /**
+     * Names a table in a progress file, so that a transfer is not resumed with another cluster, or after the table was
+     * dropped and created again.
+     */
+    static String identityOf(String table, Topology topology) {
+        long epoch = topology.getTablesList().stream()
+                .filter(one -> one.getName().equals(table))
+                .mapToLong(Table::getCreatedEpoch)
+                .findAny()
+                .orElse(0);
+        return "table " + table + " (cluster " + topology.getClusterId() + ", created in epoch " + epoch + ")";
+    }
+
+    static Topology topologyOf(CliCommand command) {
+        return command.admin().getTopology(GetTopologyRequest.getDefaultInstance());
     }
 
     /** Returns the message for an incomplete transfer, including what to do next. */

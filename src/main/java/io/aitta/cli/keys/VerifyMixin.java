@@ -16,6 +16,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntFunction;
 import picocli.CommandLine.Model.CommandSpec;
@@ -45,6 +46,12 @@ final class VerifyMixin {
     private boolean skip;
 
     private int listed;
+    private volatile boolean stopped;
+
+    /** Aborts a comparison with a {@link CancellationException}. May be called from any thread. */
+    void stop() {
+        stopped = true;
+    }
 
     boolean isRequested() {
         return verify;
@@ -133,6 +140,9 @@ final class VerifyMixin {
         return new Comparison.Listener() {
             @Override
             public void compared(long keys) {
+                if (stopped) {
+                    throw new CancellationException();
+                }
                 progress.update(0, 0, () -> String.format(Locale.ROOT, "%,d keys compared", keysBefore + keys));
             }
 

@@ -76,9 +76,6 @@ public final class RedisExporter {
     private static final Duration RETRY_PAUSE = Duration.ofSeconds(1);
     private static final int RETRIES = 60;
 
-    /** The time after which a read from a silent node is aborted. */
-    private static final Duration SILENCE = Duration.ofSeconds(10);
-
     /** How long no client must have written to the table before {@code --finish} ends the export. */
     private static final Duration QUIET = Duration.ofSeconds(1);
 
@@ -95,10 +92,6 @@ public final class RedisExporter {
     private static final int REPAIRS = 2;
 
     private static final String MAY_LACK_KEYS = " has restarted, failed over or evicted keys during the export";
-
-    /** The rejections after which another attempt may succeed: a snapshot was lost, or a split is in progress. */
-    private static final Set<ErrorReason> TEMPORARY =
-            Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED, ErrorReason.BAD_PARTITIONS);
 
     public enum Mode {
         /** Ends when all partitions are copied. */
@@ -234,7 +227,7 @@ public final class RedisExporter {
                     follow(mode, check);
                     return new Result(state().rows(), bytes, true);
                 } catch (IOException | AittaException e) {
-                    if (state == null || !isTemporary(e)) {
+                    if (state == null || !PartitionRows.isTemporary(e)) {
                         throw e;
                     }
                     String problem = (e instanceof IOException ? address + ": " : "") + e.getMessage();
@@ -254,12 +247,6 @@ public final class RedisExporter {
 
     private ExportState state() {
         return requireNonNull(state, "no connection to Redis has succeeded yet");
-    }
-
-    private static boolean isTemporary(Exception failure) {
-        return !(failure instanceof Rejected rejected)
-                || rejected.kind() == Rejected.Kind.EXHAUSTED
-                || TEMPORARY.contains(rejected.reason());
     }
 
     // ---- the start and the end ----------------------------------------------------------------------------------
@@ -750,7 +737,7 @@ public final class RedisExporter {
 
     private BackupRecord next(PartitionStream stream) {
         checkStopped();
-        return stream.next(SILENCE).orElseThrow();
+        return stream.next(PartitionRows.SILENCE).orElseThrow();
     }
 
     private void pause(Duration time) {

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -44,6 +45,22 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
                     resume ? Checkpoint.resume(file, what, other -> mismatch).orElse(start) : start;
             checkpoint.save();
             return checkpoint.every(Duration.ZERO);
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+
+    /** Says why the server may have only a part of the application's keys; empty if nothing suggests that. */
+    public Optional<String> caveat() throws IOException {
+        try {
+            if (redis.info("cluster", "cluster_enabled").equals(Optional.of("1"))) {
+                return Optional.of(address + " is a node of a Redis Cluster, and only its own keys are copied; import"
+                        + " each primary, or use --follow, which takes them all");
+            }
+            return redis.info("replication", "master_link_status")
+                    .filter(status -> !status.equals("up"))
+                    .map(down -> address + " is a replica that is not connected to its primary, so its keys may be"
+                            + " outdated or incomplete; import from the primary, unless that is lost");
         } catch (JedisException e) {
             throw failure(e);
         }

@@ -121,7 +121,7 @@ final class RedisSource implements AutoCloseable {
         return info("server", "run_id").orElse("");
     }
 
-    private Optional<String> info(String section, String field) {
+    Optional<String> info(String section, String field) {
         return call("INFO", section)
                 .text()
                 .lines()

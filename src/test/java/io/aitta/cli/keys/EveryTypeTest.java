@@ -72,11 +72,16 @@ class EveryTypeTest extends SingleNodeFixture {
 
     @Test
     void exportAndImportCopyEveryTypeEvenIfRowsAreRepeated() throws Exception {
+        // A collection of more than 256 KiB is read from a snapshot, and not with commands.
+        source.run("XADD stream 300 f " + "x".repeat(300_000));
+        source.run("HPEXPIREAT large-hash 9000000000001 FIELDS 1 7");
         for (String format : new String[] {"csv", "jsonl"}) {
             createTable(format, 2);
             run("-t source export " + directory.resolve("all." + format));
             run("-t " + format + " import " + directory.resolve("all." + format));
             assertThat(content(format)).isEqualTo(source.content());
+            assertThat(run("-t " + format + " redis hpexpiretime large-hash fields 2 7 8"))
+                    .containsSubsequence("9000000000001", "-1");
         }
         var rows = Files.readAllLines(directory.resolve("all.jsonl"));
         var twice = Files.write(

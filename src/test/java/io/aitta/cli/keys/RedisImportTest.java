@@ -119,6 +119,12 @@ class RedisImportTest extends SingleNodeFixture {
     }
 
     @Test
+    void theImportWarnsOfAReplicaThatIsNotConnected() {
+        redis.run("REPLICAOF 127.0.0.1 1");
+        assertThat(shell.runLine(importOf("redis://127.0.0.1:" + port)).err()).contains("outdated or incomplete");
+    }
+
+    @Test
     void keysThatDoNotFitAreReportedAndAllOthersCopied() {
         redis.jedis().eval("for i = 1, 2500 do redis.call('set', i, i) end");
         redis.jedis().set("", "empty key");

@@ -3,18 +3,31 @@ package io.aitta.cli.keys;
 import static com.google.protobuf.ByteString.copyFromUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.base.Suppliers;
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ScanOptions;
 import io.aitta.client.transport.GrpcProxy;
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.transfer.Checkpoint;
+import io.aitta.transfer.KeySnapshots;
+import io.aitta.transfer.Pump;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.TableRows;
 import io.grpc.Status;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -23,6 +36,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Export and import, between two tables. */
@@ -129,13 +143,112 @@ class TransferCommandsTest extends SingleNodeFixture {
         assertThat(stopped.status()).isEqualTo(2);
         assertThat(shell.run("exists", "c").status()).isEqualTo(1);
 
-        Files.writeString(
-                file, "{\"key\":\"changed\",\"value\":\"1\"}\n\n{\"key\":\"b\"}\n{\"key\":\"c\",\"value\":\"3\"}\n");
+        shell.run("set", "a", "not imported again");
         var skipped = shell.run("import", file.toString(), "--resume", "--on-error", "skip");
         assertThat(skipped.out()).isEqualTo("imported 1 rows, failed 1\n");
         assertThat(skipped.status()).isEqualTo(2);
         assertThat(shell.run("get", "c").out()).isEqualTo("3\n");
-        assertThat(shell.run("exists", "changed").status()).isEqualTo(1);
+        assertThat(shell.run("get", "a").out()).isEqualTo("not imported again\n");
+    }
+
+    @Test
+    void anImportIsNotResumedWithOtherRowsOrIntoAnotherTableOfTheSameName() throws Exception {
+        Path file = dir.resolve("rows.csv");
+        String command = "-t t import " + file;
+        createTable("t", 1);
+        Files.writeString(file, "key,value\na,1\nb,2\ninvalid\n");
+        assertThat(shell.runLine(command).status()).isEqualTo(2);
+        for (String rows : List.of("a,1\nb,other\nc,3\n", "a,1\n")) {
+            Files.writeString(file, "key,value\n" + rows);
+            shell.runLine(command + " --resume").fails(2, "were imported; start again without --resume\n");
+        }
+        Files.writeString(file, "key,value\na,1\nb,2\nc,3\n");
+        dropTable("t");
+        createTable("t", 1);
+
+        shell.runLine(command + " --resume").fails(2, "start again without --resume\n");
+        shell.runLine(command).prints("imported 3 rows\n");
+    }
+
+    @Test
+    void aResumedImportFailsIfRowsWereSkippedBefore() throws Exception {
+        Path file = Files.writeString(dir.resolve("rows.csv"), "key,value\ninvalid\na,1\nb,\"2");
+        assertThat(shell.runLine("import " + file + " --on-error skip").status())
+                .isEqualTo(2);
+        Files.writeString(file, "key,value\ninvalid\na,1\nb,\"2\"");
+
+        var resumed = shell.runLine("import " + file + " --resume");
+
+        assertThat(resumed.err()).contains("1 rows were skipped before the import was resumed");
+        resumed.prints(2, "imported 1 rows\n");
+    }
+
+    @Test
+    void aLaterRowOfAMissingKeyFailsTheImport() {
+        String later = "{\"key\":\"s\",\"type\":\"set\",\"offset\":1,\"value\":[[\"b\"]]}\n";
+        var failed = shell.withInput(later).runLine("import - --format jsonl");
+        assertThat(failed.err()).contains("import the key again from its row with offset 0");
+        assertThat(failed.status()).isNotZero();
+
+        shell.withInput(later.replace(":1,", ":0,").replace("b", "a") + later)
+                .runLine("import - --format jsonl")
+                .prints("imported 2 rows\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"jsonl", "csv"})
+    void theOutputOfAnExportThatHasFailedIsNotImportedAsComplete(String format) {
+        proxy.edit(ScanRequest.class, request -> {
+            if (!request.getCursor().isEmpty()) {
+                throw GrpcProxy.error(Status.Code.INVALID_ARGUMENT, "BAD_CURSOR", "no", Duration.ZERO, Map.of());
+            }
+            return request.toBuilder().setLimit(10).build();
+        });
+        var exported = proxied.runLine("export - --format " + format);
+        assertThat(exported.status()).isNotZero();
+
+        var imported = shell.withInput(exported.out()).runLine("import - --format " + format);
+
+        assertThat(imported.err()).contains("the input ends within a row");
+        assertThat(imported.status()).isEqualTo(2);
+    }
+
+    /** The change strikes before or after the first read of the collection. */
+    @ParameterizedTest
+    @CsvSource({"false,RENAME new large", "false,DEL large", "true,SET large v", "false,EXPIRE large 3600"})
+    void aLargeCollectionIsExportedAsItWasAtOnePointInTime(boolean isBefore, String change) throws Exception {
+        var table = aitta.client().table("default");
+        for (int i = 0; i < 10; i++) {
+            table.execute("SADD", "large", i + "x".repeat(50_000)).await();
+            table.execute("SADD", "new", i + "y".repeat(50_000)).await();
+        }
+        var changeOnce = Suppliers.memoize(() -> table.execute(change.split(" ")).await());
+        var snapshots = new KeySnapshots(aitta.client(), "default", () -> aitta.client()
+                .admin()
+                .getTopology(GetTopologyRequest.getDefaultInstance()));
+        var source = new TableRows(
+                cursor -> table.scanPage(KeyRange.ofPrefix("large"), ScanOptions.DEFAULT, cursor),
+                command -> {
+                    if (isBefore) {
+                        changeOnce.get();
+                    }
+                    var reply = table.execute(command).await();
+                    changeOnce.get();
+                    return reply;
+                },
+                Optional.of(snapshots));
+        var rows = new ArrayList<Row>();
+        Pump.Sink<Object> sink = (origin, row) -> CompletableFuture.completedStage(rows.add(row));
+
+        new Pump<>(sink, Checkpoint.none(), failure -> false, totals -> {}).run(source);
+
+        var ends = rows.stream()
+                .flatMap(row -> row.elements().stream())
+                .map(element -> element.text(0).substring(element.text(0).length() - 1));
+        assertThat(String.join("", ends.toList()))
+                .isEqualTo(Map.of("RENAME", "y".repeat(10), "DEL", "", "SET", "v", "EXPIRE", "x".repeat(10))
+                        .get(change.split(" ")[0]));
+        assertThat(rows).allMatch(row -> row.remainingMillis().isPresent() == change.startsWith("EXPIRE"));
     }
 
     @Test

@@ -48,7 +48,8 @@ public record FileRows(InputStream in, RowFormat format) implements Pump.Source<
             for (; row < from.totals().rows() && skip(reader, checksum); row++) {
                 pump.checkStopped();
             }
-            if (row < from.totals().rows() || row > 0 && !cursorOf(checksum).equals(ByteString.copyFrom(from.cursor()))) {
+            boolean isSame = row == 0 || cursorOf(checksum).equals(ByteString.copyFrom(from.cursor()));
+            if (row < from.totals().rows() || !isSame) {
                 throw new IOException(
                         "the rows up to here are not those that were imported; start again without --resume");
             }

@@ -8,7 +8,7 @@
  * <pre>
  *   import FILE       FileRows      -&gt; RowWriter
  *   import redis://   RedisRows     -&gt; RowWriter
- *   export FILE       TableRows     -&gt; ExportFile
+ *   export FILE       TableRows     -&gt; ExportFile      (large collections: KeySnapshots)
  *   export redis://   PartitionRows -&gt; RedisDatabase
  *   restore           BackupRows    -&gt; RestoreTarget
  * </pre>

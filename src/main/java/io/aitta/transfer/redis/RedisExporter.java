@@ -395,14 +395,14 @@ public final class RedisExporter {
 
     /** Compares both sides at the end. Returns false if keys have changed meanwhile, or are being repaired. */
     private boolean isEqual(Mode mode, Check check) throws IOException {
-        long rowsBefore = state().rows();
+        long writtenBefore = writtenNanos;
         var found = compare(check);
         if (found.isEqual()) {
             return true;
         } else if (mode == Mode.COPY) {
             throw new TransferFailure(
                     address + MAY_LACK_KEYS + ", and no longer equals the table" + RedisDatabase.START_AGAIN);
-        } else if (found.different() == 0 && state().rows() != rowsBefore) {
+        } else if (found.different() == 0 && writtenNanos != writtenBefore) {
             // The table's writers have started again, so the export waits for them.
             return false;
         } else if (found.different() > 0 && check != Check.REPAIR) {

@@ -70,7 +70,7 @@ class ExportSimulationTest extends SingleNodeFixture {
         find(Bug.ITEM_IS_INSERTED_ON_THE_WRONG_SIDE, 1, Scenario.FOLLOW_AND_FINISH);
         find(Bug.LARGE_KEY_IS_WRITTEN_IN_PLACE, 1, Scenario.COPY);
         find(Bug.EVICTIONS_ARE_IGNORED, 2, Scenario.FINISH_WITHOUT_COMPARISON, Fault.EVICTION);
-        find(Bug.RESTARTS_ARE_IGNORED, 1, Scenario.FINISH_WITHOUT_COMPARISON, Fault.EVICTION, Fault.RESTART);
+        find(Bug.RESTARTS_ARE_IGNORED, 6, Scenario.FINISH_WITHOUT_COMPARISON, Fault.EVICTION, Fault.RESTART);
         find(Bug.FINISH_DOES_NOT_COMPARE, 1, Scenario.FOLLOW_AND_FINISH, Fault.FOREIGN_WRITE);
     }
 

@@ -115,7 +115,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
     private Failure cannotWrite(IOException cause) {
         return new Failure("the export cannot write its temporary file in '" + System.getProperty("java.io.tmpdir")
                 + "' (" + cause.getMessage() + "). It needs space for one " + (use == Use.FILE ? "key" : "partition")
-                + ": free some, or add -Djava.io.tmpdir=DIRECTORY to AITTA_JAVA_OPTS");
+                + ": free some, or set JDK_JAVA_OPTIONS=-Djava.io.tmpdir=DIRECTORY");
     }
 
     /** Forgets the snapshot, and frees its disk space. */

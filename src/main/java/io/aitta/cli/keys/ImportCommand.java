@@ -240,7 +240,7 @@ final class ImportCommand extends CliCommand {
         int run() {
             progress.start();
             if (verify.isRequested()) {
-                return verify.run(address, this::databases, this::tableOf, progress, IMPORT_AGAIN);
+                return verify.run(address, this::databases, this::tableOf, progress, "stop it, " + IMPORT_AGAIN);
             }
             try {
                 if (detach) {

@@ -287,11 +287,12 @@ class CachedRows {
         }
         var rocks =
                 new RocksRows(engine, engine.newest(), at.active.applyState().getDataId());
-        if (rocks.readsOnlyCaches && missing.size() > 1 && at.epoch == BYPASS) {
+        boolean readsOnlyCaches = !missing.isEmpty() && rocks.readsOnlyCaches();
+        if (readsOnlyCaches && missing.size() > 1 && at.epoch == BYPASS) {
             // The rows would be read one by one, and an entry may be written through between two of them.
             return Optional.empty();
         }
-        var stored = rocks.getAll(missing).iterator();
+        var stored = rocks.getAll(missing, readsOnlyCaches).iterator();
         if (!missing.isEmpty() && !isCurrent(at.generation)) {
             return Optional.empty();
         }

@@ -133,7 +133,7 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
             byte[] key = RowKeys.row(applyState.getDataId(), row._1());
             if (visible(row._2()) != RowBatch.TOMBSTONE) {
                 batch.put(key, row._2());
-            } else if (row._2() != SHORT_LIVED || engine.get(key) != null) {
+            } else if (row._2() != SHORT_LIVED || engine.mayHave(key)) {
                 batch.delete(key);
             }
         }

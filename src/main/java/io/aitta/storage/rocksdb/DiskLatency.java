@@ -30,8 +30,12 @@ public final class DiskLatency {
     /** After this many lookups in RocksDB's caches have missed in a row, only one lookup in this many is made. */
     private static final int MISSES_TO_SKIP_LOOKUPS = 8;
 
-    /** Whether the thread is inside {@link #withoutWaiting}. */
-    private static final ThreadLocal<Boolean> IS_WAITING_FORBIDDEN = ThreadLocal.withInitial(() -> false);
+    private static final ThreadLocal<OfThread> THREAD = ThreadLocal.withInitial(OfThread::new);
+
+    private static final class OfThread {
+        /** Whether the thread is inside {@link DiskLatency#withoutWaiting}. */
+        boolean mustNotWait;
+    }
 
     private final AtomicInteger score = new AtomicInteger();
     /**
@@ -56,25 +60,25 @@ public final class DiskLatency {
 
     /**
      * Runs work that reads the store's rows on this thread. While the disk {@link #isSlow}, the work may use only what
-     * the row cache, the memtables and the block cache have. Views of the store are not affected.
+     * the row cache, the memtables and the block cache have. This also holds if only the work's own reads show that the
+     * disk is slow, as after a restart. Views of the store are not affected.
      *
      * @throws RowReader.NotCached if the work needs any other row
      */
     public <T> T withoutWaiting(Supplier<T> work) {
-        if (!isSlow() || IS_WAITING_FORBIDDEN.get()) {
-            return work.get();
-        }
-        IS_WAITING_FORBIDDEN.set(true);
+        var thread = THREAD.get();
+        boolean before = thread.mustNotWait;
+        thread.mustNotWait = true;
         try {
             return work.get();
         } finally {
-            IS_WAITING_FORBIDDEN.set(false);
+            thread.mustNotWait = before;
         }
     }
 
     /** Whether this thread may read only from the caches. */
     boolean forbidsWaiting() {
-        return isSlow() && IS_WAITING_FORBIDDEN.get();
+        return isSlow() && THREAD.get().mustNotWait;
     }
 
     /**

@@ -32,6 +32,7 @@ import org.rocksdb.MutableColumnFamilyOptions;
 import org.rocksdb.Options;
 import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
+import org.rocksdb.ReadTier;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
@@ -39,6 +40,7 @@ import org.rocksdb.RocksObject;
 import org.rocksdb.SizeApproximationFlag;
 import org.rocksdb.Slice;
 import org.rocksdb.Statistics;
+import org.rocksdb.Status;
 import org.rocksdb.TablePropertiesCollectorFactory;
 import org.rocksdb.TickerType;
 import org.rocksdb.WriteBatch;
@@ -121,6 +123,7 @@ final class Engine {
     private final DiskLatency latency = new DiskLatency();
     private final WriteOptions writeOptions = new WriteOptions().setDisableWAL(true);
     private final ReadOptions readOptions = new ReadOptions();
+    private final ReadOptions onlyCaches = new ReadOptions().setReadTier(ReadTier.BLOCK_CACHE_TIER);
     private final FlushOptions flushOptions = new FlushOptions().setWaitForFlush(true);
     /** The last error of a write or flush; null if there was none, or if {@link #writeProbe} has succeeded since. */
     private volatile @Nullable RocksDBException failure;
@@ -298,6 +301,26 @@ final class Engine {
     /** Null if there is no such row. */
     byte @Nullable [] get(ReadOptions options, byte[] key) throws RocksDBException {
         return db.get(options, key);
+    }
+
+    /**
+     * Returns false only if there is no such row. No thread reads a slow disk for this, not even the thread of the
+     * background write-back, because a replica's thread may have to wait for that write-back.
+     */
+    boolean mayHave(byte[] key) throws RocksDBException {
+        try {
+            return get(latency.isSlow() ? onlyCaches : readOptions, key) != null;
+        } catch (RocksDBException e) {
+            if (isCacheMiss(e)) {
+                return true;
+            }
+            throw e;
+        }
+    }
+
+    /** Whether a read that may use only RocksDB's caches has failed because it needs a file. */
+    static boolean isCacheMiss(RocksDBException failure) {
+        return failure.getStatus() != null && failure.getStatus().getCode() == Status.Code.Incomplete;
     }
 
     /** The options for reading the newest state. They must not be closed. */
@@ -542,6 +565,7 @@ final class Engine {
                 db.close();
                 writeOptions.close();
                 readOptions.close();
+                onlyCaches.close();
                 flushOptions.close();
                 closeAll(natives);
             }

@@ -11,7 +11,6 @@ import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
-import org.rocksdb.Status;
 
 /**
  * Reads the rows of one data id, and reports the durations to {@link DiskLatency}. Must only be used by the thread that has
@@ -33,12 +32,6 @@ final class RocksRows implements RowReader {
         T with(ReadOptions options) throws RocksDBException;
     }
 
-    /**
-     * Whether reading a row that is not in RocksDB's memtables or block cache throws {@link NotCached}, instead of
-     * reading a file: see {@link DiskLatency#withoutWaiting}.
-     */
-    final boolean readsOnlyCaches;
-
     private final Engine engine;
     private final ReadOptions options;
     private final int dataId;
@@ -47,20 +40,27 @@ final class RocksRows implements RowReader {
         this.engine = engine;
         this.options = options;
         this.dataId = dataId;
-        this.readsOnlyCaches = engine.latency().forbidsWaiting();
+    }
+
+    /**
+     * Whether reading a row that is not in RocksDB's memtables or block cache now throws {@link NotCached}, instead of
+     * reading a file: see {@link DiskLatency#withoutWaiting}.
+     */
+    boolean readsOnlyCaches() {
+        return engine.latency().forbidsWaiting();
     }
 
     @Override
     public byte @Nullable [] get(byte[] key) {
-        return engine.guard().call("read a row", () -> getAll(List.of(key)).get(0));
+        return engine.guard().call("read a row", () -> getAll(List.of(key), readsOnlyCaches()).get(0));
     }
 
     /**
-     * Reads rows, with null where there is none. They are from one point in time unless {@link #readsOnlyCaches}.
+     * Reads rows, with null where there is none. They are from one point in time unless {@code readsOnlyCaches}.
      * Called inside the guard. More than one key is allowed only if this reader's options are {@link Engine#newest},
      * because the multi-get ignores snapshots.
      */
-    List<byte @Nullable []> getAll(List<byte[]> keys) throws RocksDBException {
+    List<byte @Nullable []> getAll(List<byte[]> keys, boolean readsOnlyCaches) throws RocksDBException {
         var rows = new ArrayList<byte[]>(keys.size());
         if (keys.isEmpty()) {
             return rows;
@@ -129,7 +129,7 @@ final class RocksRows implements RowReader {
         try (var cached = new ReadOptions(options).setReadTier(ReadTier.BLOCK_CACHE_TIER)) {
             return read.with(cached);
         } catch (RocksDBException e) {
-            if (e.getStatus() != null && e.getStatus().getCode() == Status.Code.Incomplete) {
+            if (Engine.isCacheMiss(e)) {
                 throw new NotCached();
             }
             throw e;
@@ -151,7 +151,7 @@ final class RocksRows implements RowReader {
                 seek.stop();
             }
         };
-        return engine.guard().call("read rows", () -> readsOnlyCaches ? fromCaches(visit) : visit.with(options));
+        return engine.guard().call("read rows", () -> readsOnlyCaches() ? fromCaches(visit) : visit.with(options));
     }
 
     /**

@@ -66,6 +66,10 @@ public final class RocksStore implements Store {
     }
 
     /** For tests that plant bugs. */
+    RowCache rowCache() {
+        return cache;
+    }
+
     Engine engine() {
         return engine;
     }

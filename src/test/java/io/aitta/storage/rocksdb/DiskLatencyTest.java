@@ -48,6 +48,17 @@ class DiskLatencyTest {
         }
     }
 
+    /** After a restart, the first cold request may be a large one. */
+    @Test
+    void workThatFindsTheDiskSlowMayNotWaitAnyLonger() {
+        assertThat(latency.withoutWaiting(() -> {
+                    IntStream.range(0, 4).forEach(i -> latency.record(CLOUD_VOLUME_NANOS, 1));
+                    return latency.forbidsWaiting();
+                }))
+                .isTrue();
+        assertThat(latency.forbidsWaiting()).isFalse();
+    }
+
     /** The timers are optional in builds of RocksDB. Without them, no disk would ever count as slow. */
     @Test
     void readsFromFilesAreRecorded(@TempDir Path directory) throws RocksDBException {
@@ -91,7 +102,7 @@ class DiskLatencyTest {
             }
 
             for (int i = 0; i < rows; i += 2) {
-                assertThat(rows(engine).getAll(List.of(key(i), key(i + 1)))).doesNotContainNull();
+                assertThat(rows(engine).getAll(List.of(key(i), key(i + 1)), false)).doesNotContainNull();
             }
             assertThat(engine.latency().recordedNanos()).isPositive();
         } finally {

@@ -29,6 +29,11 @@ public interface Deferral {
         }
     };
 
+    /** Whether an operation that is not deferred has to wait for each row that is not in memory. */
+    default boolean isDiskSlow() {
+        return false;
+    }
+
     /**
      * Runs an evaluation without letting it block on a slow disk, and returns its result.
      *

@@ -18,6 +18,7 @@ import io.aitta.proto.record.v1.Wait;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,8 +78,15 @@ public final class Evaluator {
      *     {@link Deduplicator#isInTurn}. Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
+     * @param loading the positions of the operations whose rows are still being loaded, which are deferred without an
+     *     attempt
      */
-    public record Request(@Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {
+    public record Request(
+            @Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags, Set<Integer> loading) {
+        public Request(@Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {
+            this(stamp, operations, tags, Set.of());
+        }
+
         public Request(@Nullable SessionStamp stamp, List<byte[]> operations) {
             this(stamp, operations, List.of());
         }
@@ -328,6 +336,16 @@ public final class Evaluator {
      */
     public void evictIdleSessions() {
         sessions.unloadIfIdle(pending.sessionUpdates());
+    }
+
+    /** Whether some write sessions are only in the store, although the node has memory for them. */
+    public boolean hasSessionsToLoad() {
+        return sessions.hasSessionsToLoad();
+    }
+
+    /** Reads all write sessions into the heap, so that no request has to read its session from the store. */
+    public void loadSessions() {
+        sessions.loadUnloaded();
     }
 
     /** Releases the memory of the pending entries, the waiters and the sessions. */

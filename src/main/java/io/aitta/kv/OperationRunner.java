@@ -46,6 +46,9 @@ final class OperationRunner {
     Execution run(Operation operation, boolean mayDefer) {
         checkNoneIsOpen();
         keys.begin(Operations.maxBytes(operation));
+        if (!mayDefer && deferral.isDiskSlow()) {
+            keys.rows().countDiskTime();
+        }
         var execution = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
         if (!(execution instanceof Execution.Ran)) {
             keys.rollBack();

@@ -111,6 +111,9 @@ final class RequestEvaluator {
         deferredConnections.clear();
         for (byte[] operation : request.operations()) {
             int tag = request.tags().isEmpty() ? 0 : request.tags().get(outcomes.size());
+            if (!request.loading().isEmpty() && request.loading().contains(outcomes.size())) {
+                deferredConnections.add(Deferral.connectionOf(tag));
+            }
             var verdict = addInOrder(operation, tag);
             if (!(verdict instanceof Verdict.Answered answered)) {
                 end = Optional.of(((Delayed) verdict).reason());

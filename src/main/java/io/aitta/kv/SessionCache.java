@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * has no influence on which retries are recognized.
  *
  * <p>A session may be unloaded once the store has all its updates, and is loaded again individually when it is used.
- * All sessions are read at once only when a primary starts, or when a session to evict must be chosen. Not thread-safe.
+ * All sessions are read at once only when a primary starts, when a session to evict must be chosen, or when the disk is
+ * slow. Not thread-safe.
  */
 final class SessionCache {
     /** The approximate heap of a session, apart from its outcomes. */
@@ -230,6 +231,11 @@ final class SessionCache {
     }
 
     // ---- loading and unloading ----------------------------------------------------------------------------------
+
+    /** Whether some sessions are only in the store, although the node's share for sessions is not full. */
+    boolean hasSessionsToLoad() {
+        return unloadedSessions > 0 && memory.pool().usedBytes() < memory.pool().limitBytes();
+    }
 
     /** Makes the cache complete and its totals exact. */
     void loadUnloaded() {

@@ -214,6 +214,16 @@ public final class SessionTable {
         cache.stored(update);
     }
 
+    /** See {@link SessionCache#hasSessionsToLoad}. */
+    boolean hasSessionsToLoad() {
+        return cache.hasSessionsToLoad();
+    }
+
+    /** See {@link SessionCache#loadUnloaded}. */
+    void loadUnloaded() {
+        cache.loadUnloaded();
+    }
+
     /** See {@link SessionCache#unloadIfIdle}. */
     void unloadIfIdle(Iterable<SessionUpdate> pending) {
         checkUpdatesWereTaken();

@@ -9,11 +9,28 @@ import io.aitta.kv.rows.RowReader;
  */
 @FunctionalInterface
 public interface Trial {
+    /** The effort at which a trial gets the request's whole time limit. */
+    int FULL_EFFORT = 64;
+
+    /** How a run has ended. */
+    enum End {
+        /** The choice of rows does not depend on their contents. */
+        INDEPENDENT,
+
+        /** Another run with other contents of the rows could read further rows. */
+        DEPENDENT,
+
+        /** As {@link #DEPENDENT}, and a run with more time or with faster reads could read further rows too. */
+        OUT_OF_TIME
+    }
+
     /**
      * Runs the request against {@code rows}. This never fails, and may be called any number of times, by any thread.
      *
-     * @return whether the choice of rows may depend on their contents, so that another run with the real contents could
-     *     read further rows
+     * @param effort from 1 to {@link #FULL_EFFORT}: a factor for the time that the run may take
      */
-    boolean run(RowReader rows);
+    End run(RowReader rows, int effort);
+
+    /** Reports that no further run is needed, possibly long before the other trials of the same load have finished. */
+    default void onFinished() {}
 }

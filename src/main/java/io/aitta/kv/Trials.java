@@ -14,6 +14,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -23,7 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the {@link Trial}s of reads and writes. A trial runs the same function as the request itself, so no command has to
- * declare its rows. A trial ends early if it is slow, or needs more memory than a small request gets.
+ * declare its rows. The trial of a read ends early if it is slow or large, because the read itself may wait for the
+ * disk. The trial of a write gets as far as the write would, if it is given the effort and the memory.
  *
  * @param applied the state of the replica
  * @param announcesExpired see {@link EvaluatorSettings#announcesExpired}
@@ -34,8 +36,8 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
     private static final long COMMAND_NANOS = 1_000_000_000;
 
     /**
-     * The time limit for the trial of a script. It is shorter than {@link #COMMAND_NANOS}, because a script may loop
-     * for ever on an invented row.
+     * The time limit for the trial of a script, at the least effort. It is shorter than {@link #COMMAND_NANOS}, because
+     * a script may loop for ever on an invented row.
      */
     private static final long SCRIPT_NANOS = 100_000_000;
 
@@ -43,11 +45,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
      * A pool that is always exhausted. A trial that needs more than a small request therefore ends, instead of taking
      * memory from real requests.
      */
-    private static final WorkMemory NO_MEMORY = new WorkMemory(0);
-
-    static {
-        NO_MEMORY.claim().add(1);
-    }
+    private static final WorkMemory NO_MEMORY = WorkMemory.strict(0);
 
     @FunctionalInterface
     private interface Attempt {
@@ -64,13 +62,13 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
             } else {
                 // A range is iterated sequentially, so loading it ahead helps only in parallel with other reads. For a
                 // single read, the trial stops at the first range, which would otherwise just be read twice.
-                trials.add(rows -> read(get, gets.size() > 1 ? rows : withoutRanges(rows)));
+                trials.add((rows, effort) -> read(get, gets.size() > 1 ? rows : withoutRanges(rows)));
             }
         }
         if (!ofValues.isEmpty()) {
-            trials.add(rows -> {
+            trials.add((rows, effort) -> {
                 attempt(() -> ofValues.forEach(get -> keysOf(get).forEach(key -> rows.get(RowLayout.value(key)))));
-                return false;
+                return Trial.End.INDEPENDENT;
             });
         }
         return trials;
@@ -88,40 +86,51 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
                 : DataCommands.keysOf(get.getRedis().getCommands(0));
     }
 
-    private boolean read(GetOperation get, RowReader rows) {
+    private Trial.End read(GetOperation get, RowReader rows) {
         var limit = new TimeLimit(COMMAND_NANOS, nanos);
         attempt(() ->
                 Queries.serve(get, rows, SlotRanges.of(applied), applied.getRevision(), nowMillis, limit, NO_MEMORY));
-        return true;
+        return Trial.End.DEPENDENT;
     }
 
-    /** @param encoded a serialized {@code aitta.record.v1.Operation} */
-    public Trial ofWrite(byte[] encoded) {
-        return rows -> {
-            OperationType.decode(encoded)
-                    .filter(operation -> !operation.hasCancel() && !operation.hasPoll())
-                    .ifPresent(operation -> attempt(() -> write(operation, rows)));
-            return true;
-        };
+    /**
+     * @param encoded a serialized {@code aitta.record.v1.Operation}
+     * @param limitNanos the time limit of the write itself
+     * @param memory for a trial that needs more than a small request gets
+     */
+    public Trial ofWrite(byte[] encoded, long limitNanos, WorkMemory memory) {
+        return (rows, effort) -> OperationType.decode(encoded)
+                .filter(operation -> !operation.hasCancel() && !operation.hasPoll())
+                .map(operation ->
+                        attempt(() -> write(operation, rows, timeLimit(operation, limitNanos, effort), memory)))
+                .orElse(Trial.End.INDEPENDENT);
     }
 
-    private void write(Operation operation, RowReader rows) throws Rejected {
+    private TimeLimit timeLimit(Operation operation, long limitNanos, int effort) {
         boolean hasScript = operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript);
-        var limit = new TimeLimit(hasScript ? SCRIPT_NANOS : COMMAND_NANOS, nanos);
-        var metered =
-                MeteredRows.ofEntry(rows, SlotRanges.of(applied), limit, NO_MEMORY.claim(), false, Optional.empty());
-        var keys = WriteView.ofTrial(metered, applied, nowMillis, announcesExpired);
-        keys.begin(Operations.maxBytes(operation));
-        OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
+        long granted = effort * (hasScript ? SCRIPT_NANOS : COMMAND_NANOS);
+        return new TimeLimit(effort == Trial.FULL_EFFORT ? limitNanos : Math.min(limitNanos, granted), nanos);
     }
 
-    private static void attempt(Attempt attempt) {
+    private void write(Operation operation, RowReader rows, TimeLimit limit, WorkMemory memory) throws Rejected {
+        try (var claim = memory.claim()) {
+            var metered = MeteredRows.ofEntry(rows, SlotRanges.of(applied), limit, claim, false, Optional.empty());
+            var keys = WriteView.ofTrial(metered, applied, nowMillis, announcesExpired);
+            keys.begin(Operations.maxBytes(operation));
+            OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
+        }
+    }
+
+    private static Trial.End attempt(Attempt attempt) {
         try {
             attempt.run();
+        } catch (MeteredRows.LimitExceeded exceeded) {
+            return exceeded.reason == ErrorReason.REQUEST_TOO_SLOW ? Trial.End.OUT_OF_TIME : Trial.End.DEPENDENT;
         } catch (Rejected | RuntimeException ended) {
             // Invented rows can cause any failure. A real failure will happen again when the request itself runs, and
             // is reported then. That includes a broken invariant, because a trial's state is its own and is dropped.
         }
+        return Trial.End.DEPENDENT;
     }
 
     private static RowReader withoutRanges(RowReader rows) {

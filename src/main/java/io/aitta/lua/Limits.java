@@ -98,7 +98,7 @@ public final class Limits {
     /** The total bytes that the script may hold before it must claim more {@link SharedMemory}. */
     private long grantedBytes = STEP_BYTES;
 
-    private boolean mayClaim = true;
+    private boolean isExpendable;
     private boolean hasClaim;
     private volatile @Nullable RuntimeException abortCause;
 
@@ -128,8 +128,12 @@ public final class Limits {
         bufferBytes = Math.max(BUFFER_BYTES, bytes / 2);
     }
 
-    void allowSharedMemory(boolean isAllowed) {
-        mayClaim = isAllowed;
+    void setExpendable(boolean expendable) {
+        isExpendable = expendable;
+    }
+
+    boolean isExpendable() {
+        return isExpendable;
     }
 
     synchronized void start(long nanos) {
@@ -264,7 +268,7 @@ public final class Limits {
      * if it may not. Returns false if the script is aborted, now or earlier.
      */
     private boolean mayHold(long luaBytes, long heapBytes) {
-        if (luaBytes > memoryBytes || !mayClaim && luaBytes + heapBytes > grantedBytes) {
+        if (luaBytes > memoryBytes) {
             abort(outOfMemory());
         } else if (luaBytes + heapBytes > grantedBytes) {
             grantedBytes = luaBytes + heapBytes + STEP_BYTES;

@@ -136,11 +136,11 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Sets whether the following scripts may claim {@link SharedMemory}. If not, they are aborted when they have grown
-     * by 1 MiB, so that their memory use cannot abort other scripts.
+     * Sets whether the following scripts are aborted before all others when {@link SharedMemory} runs out, so that
+     * their memory use does not abort other scripts.
      */
-    public void allowSharedMemory(boolean isAllowed) {
-        limits.allowSharedMemory(isAllowed);
+    public void setExpendable(boolean isExpendable) {
+        limits.setExpendable(isExpendable);
     }
 
     /** The duration of the last {@link #run}. */

@@ -1,15 +1,21 @@
 package io.aitta.lua;
 
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
 
 /**
  * Bounds the memory of all large scripts in this process, however many threads run them. When their total exceeds the
- * capacity, the largest script is aborted. That script frees its memory only when its current instruction ends, so
- * meanwhile the total may exceed the capacity, up to twice the capacity. Thread-safe.
+ * capacity, the largest script is aborted, {@linkplain Sandbox#setExpendable expendable} scripts first. That script frees
+ * its memory only when its current instruction ends, so meanwhile the total may exceed the capacity, up to twice the
+ * capacity. Thread-safe.
  */
 final class SharedMemory {
+    private static final Comparator<Map.Entry<Limits, Long>> BY_NEXT_VICTIM = Comparator.comparing(
+                    (Map.Entry<Limits, Long> claim) -> claim.getKey().isExpendable())
+            .thenComparing(Map.Entry.comparingByValue());
+
     private final Map<Limits, Long> claims = new HashMap<>();
 
     /**
@@ -23,10 +29,9 @@ final class SharedMemory {
         }
         running.keySet().removeIf(Limits::isAborted);
         while (sum(running) > capacity) {
-            var largest = Collections.max(running.entrySet(), Map.Entry.comparingByValue())
-                    .getKey();
-            abort(largest, capacity);
-            running.remove(largest);
+            var victim = Collections.max(running.entrySet(), BY_NEXT_VICTIM).getKey();
+            abort(victim, capacity);
+            running.remove(victim);
         }
         if (!script.isAborted()) {
             claims.put(script, bytes);

@@ -73,7 +73,7 @@ public final class Commands {
     }
 
     /** EVALSHA without keys, with the script attached as the Redis port does it. */
-    static RedisCommand script(String source) {
+    public static RedisCommand script(String source) {
         var script = Scripts.of(ByteString.copyFromUtf8(source));
         return command("evalsha", script.getSha(), 0).toBuilder()
                 .setScript(script.toBuilder().setCallerMayWrite(true))

@@ -3,12 +3,18 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -60,6 +66,62 @@ class TimeLimitTest {
                 script("for i = 1, 5000 do redis.call('set', i, ('x'):rep(200), 'get') end"));
         redis.state.tickNanos = 100_000;
         assertThat(redis.state.evaluate(1, operations)).hasSize(2).noneMatch(Outcome::hasRejected);
+    }
+
+    /** The last attempt of a script whose rows were not loaded. The partition would wait for all the earned time. */
+    @Test
+    void earnedTimeCannotBeSpentOnWaitingForTheDiskAndTheAdviceWorks() {
+        assertThat(evalOnSlowDisk(8_000, TimeLimit.DEFAULT_NANOS))
+                .contains(TOO_SLOW + " while it read rows from the disk", "split it, or raise");
+        assertThat(evalOnSlowDisk(4_000, TimeLimit.DEFAULT_NANOS)).isEmpty();
+        assertThat(evalOnSlowDisk(8_000, 2 * TimeLimit.DEFAULT_NANOS)).isEmpty();
+    }
+
+    /** Runs a script that reads and changes rows. Each read takes a millisecond, which is what each change earns. */
+    private static String evalOnSlowDisk(int rows, long limitNanos) {
+        var nanos = new AtomicLong();
+        var store = new MemoryState();
+        var slowStore = new RowReader() {
+            @Override
+            public byte[] get(byte[] key) {
+                nanos.addAndGet(1_000_000);
+                return store.get(key);
+            }
+
+            @Override
+            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+                return store.visit(from, to, reverse, visitor);
+            }
+
+            @Override
+            public Failure corrupt(String evidence) {
+                return store.corrupt(evidence);
+            }
+        };
+        var slowDisk = new Deferral() {
+            @Override
+            public <T> T withoutWaiting(Supplier<T> evaluation) {
+                throw new AssertionError("an operation without a tag is never deferred");
+            }
+
+            @Override
+            public BooleanSupplier loadInBackground(byte[] operation) {
+                return () -> true;
+            }
+
+            @Override
+            public boolean isDiskSlow() {
+                return true;
+            }
+        };
+        var result = new EvaluatorBuilder(slowStore, store.applied.build())
+                .timedBy(new TimeLimit(limitNanos, nanos::get))
+                .deferring(slowDisk)
+                .build()
+                .evaluate(List.of(script("for i = 1, " + rows + " do redis.call('incr', i) end")), 1, Long.MAX_VALUE);
+        return store.parse(Outcome.parser(), result.outcomes().get(0))
+                .getRejected()
+                .getMessage();
     }
 
     /** Returns the message of the rejection; empty if there is none. */

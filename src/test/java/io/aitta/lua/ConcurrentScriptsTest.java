@@ -39,6 +39,17 @@ class ConcurrentScriptsTest {
     }
 
     @Test
+    void anExpendableScriptIsAbortedBeforeALargerOne() {
+        var largest = hold(28);
+        var expendable = hold(16, true);
+        var other = hold(16);
+        assertThat(run("return tostring(#('x'):rep(2^20):rep(5))")).isEqualTo("5242880");
+        resumed.complete(null);
+        assertThat(expendable.join()).startsWith(ABORTED);
+        assertThat(List.of(largest, other)).map(CompletableFuture::join).containsOnly("done");
+    }
+
+    @Test
     void unstoppableScriptsAreBoundedAndASmallScriptStillRuns() {
         var hogs = IntStream.range(0, 6).mapToObj(i -> hold(28)).toList();
         assertThat(hogs.get(5).getNow("still running")).startsWith(ABORTED);
@@ -69,15 +80,19 @@ class ConcurrentScriptsTest {
         Primary.eval("return 1");
         Await.until("the watchdog exits", () -> Thread.getAllStackTraces().keySet().stream()
                 .noneMatch(thread -> thread.getName().equals("aitta-script-watchdog")));
-        assertThat(run("while true do end", 1, stack -> 0)).contains("the time limit");
+        assertThat(run("while true do end", 1, false, stack -> 0)).contains("the time limit");
     }
 
     /** Starts a script that holds 2 MiB for each of its strings, and waits until it has them or is aborted. */
     private CompletableFuture<String> hold(int strings) {
+        return hold(strings, false);
+    }
+
+    private CompletableFuture<String> hold(int strings, boolean isExpendable) {
         var paused = new CompletableFuture<Void>();
         String source = "local s, t = ('x'):rep(2^10):rep(2^11), {} collectgarbage() for i = 2, " + strings
                 + " do t[i] = s .. i end redis.pause() return 'done'";
-        var reply = onNewThread(() -> run(source, TimeUnit.MINUTES.toNanos(1), stack -> {
+        var reply = onNewThread(() -> run(source, TimeUnit.MINUTES.toNanos(1), isExpendable, stack -> {
             paused.complete(null);
             resumed.join();
             return 0;
@@ -92,11 +107,12 @@ class ConcurrentScriptsTest {
     }
 
     private static String run(String source) {
-        return run(source, TimeUnit.MINUTES.toNanos(1), stack -> 0);
+        return run(source, TimeUnit.MINUTES.toNanos(1), false, stack -> 0);
     }
 
-    private static String run(String source, long limitNanos, LuaFunction pause) {
+    private static String run(String source, long limitNanos, boolean isExpendable, LuaFunction pause) {
         try (var sandbox = new Sandbox(Map.of("redis.pause", pause))) {
+            sandbox.setExpendable(isExpendable);
             return sandbox.run(limitNanos, stack -> {
                 assertThat(sandbox.load("id", source::getBytes) && sandbox.call())
                         .isTrue();

@@ -330,7 +330,7 @@ public abstract class KeySpace {
         return !rows().hasHeadroom() || rows().isExhausted();
     }
 
-    /** Whether the operation is only a {@code Trial}, which must not use resources that real operations share. */
+    /** Whether the operation is only a {@code Trial}, which must not take resources from real operations. */
     public abstract boolean isTrial();
 
     // ---- for scripts, whose commands and duration are not known in advance -------------------------------------

@@ -116,6 +116,15 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     /** The extra time that the scripts of the current operation have earned: see {@link TimeLimit}. */
     private long earnedNanos;
 
+    /** See {@link #countDiskTime}. */
+    private boolean countsDiskTime;
+
+    /** Whether the time since {@link #checkedNanos} counts as {@link #diskNanos}. */
+    private boolean isReading;
+
+    /** How long the current operation has waited for rows; 0 unless {@link #countsDiskTime}. */
+    private long diskNanos;
+
     private MeteredRows(
             RowReader base,
             SlotRange slots,
@@ -164,7 +173,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     RuntimeException timeLimitExceeded() {
-        return timeLimit.exceeded(earnedNanos);
+        return timeLimit.exceeded(earnedNanos, diskNanos);
     }
 
     /** The size limit for the changes of the current operation, in bytes. */
@@ -192,6 +201,17 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         busyNanosAtSavepoint = busyNanos;
         rowsAtSavepoint = batch.size();
         earnedNanos = 0;
+        countsDiskTime = false;
+        isReading = false;
+        diskNanos = 0;
+    }
+
+    /**
+     * Declares that the current operation may wait for a slow disk. The time of its reads is then measured, and must
+     * stay within the time limit, whatever extra time its scripts earn.
+     */
+    public void countDiskTime() {
+        countsDiskTime = true;
     }
 
     /** Undoes the writes of the current operation. Its reads still count, since they took time. */
@@ -250,10 +270,26 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     void checkTime() {
         long now = timeLimit.clock().getAsLong();
-        busyNanos += Math.min(now - checkedNanos, MAX_STEP_NANOS);
+        long step = Math.min(now - checkedNanos, MAX_STEP_NANOS);
+        busyNanos += step;
         checkedNanos = now;
+        if (isReading) {
+            isReading = false;
+            diskNanos += step;
+            if (diskNanos > timeLimit.nanos()) {
+                throw timeLimitExceeded();
+            }
+        }
         if (nanosLeft() < 0) {
             throw timeLimitExceeded();
+        }
+    }
+
+    /** The read ends with the next {@link #checkTime}. */
+    private void beginRead() {
+        if (countsDiskTime) {
+            checkTime();
+            isReading = true;
         }
     }
 
@@ -341,6 +377,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     @Override
     public byte @Nullable [] get(byte[] key) {
+        beginRead();
         byte[] row = view.get(WrongPartition.check(key, slots));
         countRead(key, row);
         return row;
@@ -348,10 +385,17 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-        return view.visit(WrongPartition.check(from, slots), to, reverse, (key, row) -> {
+        beginRead();
+        boolean isStopped = view.visit(WrongPartition.check(from, slots), to, reverse, (key, row) -> {
             countRead(key, row);
-            return visitor.test(key, row);
+            boolean continues = visitor.test(key, row);
+            beginRead();
+            return continues;
         });
+        if (isReading) {
+            checkTime();
+        }
+        return isStopped;
     }
 
     @Override

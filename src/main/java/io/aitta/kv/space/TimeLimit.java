@@ -8,6 +8,7 @@ import java.util.function.LongSupplier;
  *
  * <p>A script earns more time with each row that it changes, because an application cannot split the scripts of its
  * libraries. BullMQ, for example, drains a whole queue in one. A script that loops without changing more rows earns nothing.
+ * Earned time cannot be spent on waiting for a slow disk, because the partition would wait too.
  *
  * @param clock monotonic, in nanoseconds
  */
@@ -25,20 +26,25 @@ public record TimeLimit(long nanos, LongSupplier clock) {
     private static final int ROWS_PER_LIMIT = 5_000;
 
     /** The extra time of a script that has changed this many different rows, in nanoseconds. */
-    long earnedNanos(long rows) {
+    public long earnedNanos(long rows) {
         return nanos / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);
     }
 
     /**
      * The exception that aborts an operation which has exceeded this limit plus the extra time that its scripts have
-     * earned.
+     * earned, or which has waited for the disk for longer than this limit.
      */
-    RuntimeException exceeded(long earnedNanos) {
+    RuntimeException exceeded(long earnedNanos, long diskNanos) {
         long earnedMillis = earnedNanos / 1_000_000;
-        String earned = earnedMillis == 0 ? "" : " and the " + earnedMillis + " ms that its changes had earned";
+        String detail = "";
+        if (diskNanos > nanos / 2 && (diskNanos > nanos || earnedMillis == 0)) {
+            detail = " while it read rows from the disk that could not be loaded in advance";
+        } else if (earnedMillis > 0) {
+            detail = " and the " + earnedMillis + " ms that its changes had earned";
+        }
         return new MeteredRows.LimitExceeded(
                 ErrorReason.REQUEST_TOO_SLOW,
-                "the request exceeded the time limit of " + nanos / 1_000_000 + " ms" + earned
+                "the request exceeded the time limit of " + nanos / 1_000_000 + " ms" + detail
                         + ", and had no effect; split it, or raise aitta.limits.execution-time");
     }
 }

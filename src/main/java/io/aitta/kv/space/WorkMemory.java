@@ -24,6 +24,13 @@ public final class WorkMemory {
         this.maxBytes = maxBytes;
     }
 
+    /** A pool whose limit also applies to a claim that is the only one. */
+    public static WorkMemory strict(long maxBytes) {
+        var pool = new WorkMemory(maxBytes);
+        pool.claim().add(1);
+        return pool;
+    }
+
     /** The memory of one read, or of one log entry. Not thread-safe. */
     public final class Claim implements AutoCloseable {
         private long bytes;

@@ -1,38 +1,142 @@
 package io.aitta.partition.replica;
 
+import com.google.protobuf.ByteString;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Trial;
+import io.aitta.kv.Trials;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads.Priority;
+import io.aitta.partition.replica.cold.LoadTime;
+import io.aitta.storage.rocksdb.StoreException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Loads the rows of the operations that a primary has deferred, and tells their lanes when to send them again. The
- * primary keeps no state for deferred operations: they wait in their lanes. The loading overlaps with the commit of the
- * entry that deferred them.
+ * loading overlaps with the commit of the entry that deferred them.
+ *
+ * <p>Deferred operations wait in their lanes, and a lane without a notice sends them again every second. The primary
+ * only remembers the loads in progress, so that it defers such operations again, without an attempt and without another
+ * load. Forgetting a load therefore costs only time. Used only by the {@link Proposer}.
  */
-record ColdWrites(LocalReplica local) implements Deferral {
-    /**
-     * The time limit for loading rows. A lane waits only half this long for {@link Replica.Loaded}, and then sends the
-     * operations again anyway.
-     */
-    private static final long LOAD_NANOS = TimeUnit.SECONDS.toNanos(2);
+final class ColdWrites implements Deferral {
+    private static final Logger LOG = LoggerFactory.getLogger(ColdWrites.class);
+
+    /** @param lane the id of the lane's write session */
+    private record Connection(ByteString lane, int number) {}
+
+    /** An operation whose rows were requested. It is its own trial, to learn when its part of the load has ended. */
+    private static final class Requested implements Trial {
+        final byte[] operation;
+        private final Trial trial;
+        private final LoadTime time;
+        private volatile boolean isFinished;
+
+        Requested(byte[] operation, Trial trial, LoadTime time) {
+            this.operation = operation;
+            this.trial = trial;
+            this.time = time;
+        }
+
+        @Override
+        public End run(RowReader rows, int effort) {
+            return trial.run(rows, effort);
+        }
+
+        @Override
+        public void onFinished() {
+            isFinished = true;
+        }
+
+        boolean isLoading() {
+            return !isFinished && !time.isUp();
+        }
+    }
+
+    private final LocalReplica local;
+    private final TimeLimit timeLimit;
+
+    /** The operations that each connection last had deferred. The I/O thread that finishes the last one removes them. */
+    private final Map<Connection, List<Requested>> loads = new ConcurrentHashMap<>();
+
+    /** Whether the last {@link #prepareSessions} has started a load. */
+    private boolean hasLoadedSessions;
+
+    ColdWrites(LocalReplica local, TimeLimit timeLimit) {
+        this.local = local;
+        this.timeLimit = timeLimit;
+    }
+
+    private ColdReads coldReads() {
+        return local.resources().coldReads();
+    }
+
+    @Override
+    public boolean isDiskSlow() {
+        return coldReads().isDiskSlow();
+    }
 
     @Override
     public <T> T withoutWaiting(Supplier<T> evaluation) {
-        return local.resources().coldReads().withoutWaiting(evaluation);
+        return coldReads().withoutWaiting(evaluation);
     }
 
     @Override
     public BooleanSupplier loadInBackground(byte[] operation) {
         var hasEnded = new AtomicBoolean();
-        load(List.of(operation), () -> hasEnded.set(true));
+        var trials = List.of(trialOf(operation, local.trials()));
+        local.loadRows(trials, priorityOf(operation), LoadTime.within(timeLimit), () -> hasEnded.set(true));
         return hasEnded::get;
+    }
+
+    /** The positions of the operations in a batch that were sent again while their rows are still being loaded. */
+    Set<Integer> stillLoading(Replica.Write write) {
+        if (loads.isEmpty()) {
+            return Set.of();
+        }
+        var positions = new HashSet<Integer>();
+        var byConnection = new HashMap<Connection, Map<ByteBuffer, Requested>>();
+        for (int i = 0; i < write.tags().size(); i++) {
+            var connection = connectionOf(write, i);
+            if (loads.containsKey(connection)) {
+                var requested = byConnection
+                        .computeIfAbsent(connection, this::requestedBy)
+                        .get(ByteBuffer.wrap(write.operations().get(i)));
+                if (requested != null && requested.isLoading()) {
+                    positions.add(i);
+                }
+            }
+        }
+        return positions;
+    }
+
+    private static Connection connectionOf(Replica.Write write, int position) {
+        var stamp = write.stamp();
+        int number = Deferral.connectionOf(write.tags().get(position));
+        return new Connection(stamp == null ? ByteString.EMPTY : stamp.getClientId(), number);
+    }
+
+    private Map<ByteBuffer, Requested> requestedBy(Connection connection) {
+        var byOperation = new HashMap<ByteBuffer, Requested>();
+        loads.getOrDefault(connection, List.of()).forEach(each -> byOperation.put(ByteBuffer.wrap(each.operation), each));
+        return byOperation;
     }
 
     /**
@@ -40,24 +144,99 @@ record ColdWrites(LocalReplica local) implements Deferral {
      * whose rows are loaded.
      *
      * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the batch
+     * @param stillLoading what {@link #stillLoading} has returned for the evaluation
      */
-    void loadDeferred(Replica.Write write, List<byte[]> outcomes) {
-        var byConnection = new LinkedHashMap<Integer, List<byte[]>>();
+    void loadDeferred(Replica.Write write, List<byte[]> outcomes, Set<Integer> stillLoading) {
+        var byConnection = new LinkedHashMap<Connection, List<Integer>>();
         for (int i = 0; i < Math.min(outcomes.size(), write.tags().size()); i++) {
             if (Deferral.isDeferred(outcomes.get(i))) {
                 byConnection
-                        .computeIfAbsent(Deferral.connectionOf(write.tags().get(i)), none -> new ArrayList<>())
-                        .add(write.operations().get(i));
+                        .computeIfAbsent(connectionOf(write, i), none -> new ArrayList<>())
+                        .add(i);
             }
         }
-        var lane = write.replyTo();
-        byConnection.forEach((connection, operations) ->
-                load(operations, () -> lane.tell(new Replica.Loaded(local.id(), connection))));
+        byConnection.forEach((connection, positions) -> load(connection, write, positions, stillLoading));
     }
 
-    private void load(List<byte[]> operations, Runnable then) {
-        var trials = operations.stream().map(local.trials()::ofWrite).toList();
-        var priority = Operations.removesExpired(operations.get(0)) ? Priority.BACKGROUND : Priority.REQUEST;
-        local.loadRows(trials, priority, local.nowNanos() + LOAD_NANOS, then);
+    /** Starts a load for those of a connection's deferred operations that have none yet. */
+    private void load(Connection connection, Replica.Write write, List<Integer> positions, Set<Integer> stillLoading) {
+        var known = requestedBy(connection);
+        var factory = local.trials();
+        var time = LoadTime.within(timeLimit);
+        var all = new ArrayList<Requested>(positions.size());
+        var added = new ArrayList<Requested>(positions.size());
+        for (int position : positions) {
+            byte[] operation = write.operations().get(position);
+            var requested = known.isEmpty() ? null : known.get(ByteBuffer.wrap(operation));
+            if (requested != null) {
+                all.add(requested);
+            } else if (!stillLoading.contains(position)) {
+                added.add(new Requested(operation, trialOf(operation, factory), time));
+            }
+            // Otherwise its load has ended during the evaluation, and has sent the notice.
+        }
+        all.addAll(added);
+        loads.compute(connection, (same, old) -> unlessFinished(all));
+        if (!added.isEmpty()) {
+            var lane = write.replyTo();
+            local.loadRows(List.copyOf(added), priorityOf(added.get(0).operation), time, () -> {
+                added.forEach(Requested::onFinished);
+                if (loads.computeIfPresent(connection, (same, current) -> unlessFinished(current)) == null) {
+                    lane.tell(new Replica.Loaded(local.id(), connection.number()));
+                }
+            });
+        }
+    }
+
+    private static @Nullable List<Requested> unlessFinished(List<Requested> operations) {
+        return operations.stream().allMatch(each -> each.isFinished) ? null : operations;
+    }
+
+    private Trial trialOf(byte[] operation, Trials factory) {
+        return factory.ofWrite(operation, timeLimit.nanos(), coldReads().memory());
+    }
+
+    private static Priority priorityOf(byte[] operation) {
+        return Operations.removesExpired(operation) ? Priority.BACKGROUND : Priority.REQUEST;
+    }
+
+    /**
+     * Returns true if the rows of the write sessions may be read on this thread now: they are cached, or have just been
+     * loaded. Otherwise starts to load them, and the replica's queue holds its writes until that load has ended.
+     */
+    boolean prepareSessions() {
+        hasLoadedSessions = !hasLoadedSessions && !areSessionsCached();
+        if (hasLoadedSessions) {
+            local.isLoadingSessions = true;
+            coldReads().executor(Priority.REQUEST).execute(this::loadSessions);
+        }
+        return !hasLoadedSessions;
+    }
+
+    private boolean areSessionsCached() {
+        try {
+            return withoutWaiting(this::readSessions);
+        } catch (RowReader.NotCached cold) {
+            return false;
+        }
+    }
+
+    private void loadSessions() {
+        try {
+            readSessions();
+        } catch (StoreException failure) {
+            // The evaluator reads the sessions itself, and reports the failure.
+            LOG.debug("The sessions of {} were not loaded", local.id(), failure);
+        } finally {
+            local.isLoadingSessions = false;
+            local.actor().tell(Replica.Signal.NEXT_BATCH);
+        }
+    }
+
+    private boolean readSessions() {
+        return local.resources().stalls().watch(() -> {
+            RowLayout.visitSessions(local.store().rows(), local.slots(), (key, row) -> {});
+            return true;
+        });
     }
 }

@@ -11,6 +11,7 @@ import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.binlog.LogCache;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads;
+import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
@@ -74,6 +75,9 @@ public final class LocalReplica implements SnapshotSource {
 
     /** Updated by {@link StatusPublisher}. */
     final LearnerLags learnerLags = new LearnerLags();
+
+    /** Whether writes must wait until {@link ColdWrites} has loaded the write sessions. */
+    volatile boolean isLoadingSessions;
 
     @SuppressWarnings("NullAway.Init") // See logStarted.
     private volatile ActorRef<ReplicaLog.Command> log;
@@ -302,8 +306,8 @@ public final class LocalReplica implements SnapshotSource {
     }
 
     /** Has the rows of trial runs loaded. See {@link ColdReads#load}. */
-    void loadRows(List<Trial> trials, IoThreads.Priority priority, long deadlineNanos, Runnable then) {
-        var source = new ColdReads.Source(id, store, resources.clock(), resources.stalls());
-        resources.coldReads().load(source, trials, priority, deadlineNanos, then);
+    void loadRows(List<Trial> trials, IoThreads.Priority priority, LoadTime time, Runnable then) {
+        var source = new ColdReads.Source(id, store, resources.stalls());
+        resources.coldReads().load(source, trials, priority, time, then);
     }
 }

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -92,9 +91,9 @@ class Proposer {
 
     Proposer(LocalReplica local, ReplicaLimits limits) {
         this.local = local;
-        this.coldWrites = new ColdWrites(local);
         this.batchBytes = limits.batchBytes();
         this.timeLimit = new TimeLimit(limits.executionTime().toNanos(), local::nowNanos);
+        this.coldWrites = new ColdWrites(local, timeLimit);
     }
 
     /**
@@ -103,6 +102,28 @@ class Proposer {
      */
     boolean mayEvaluate(Status status) {
         return evaluator != null || local.appliedIndex() == status.lastIndex().value();
+    }
+
+    /**
+     * Returns whether {@link #evaluate} can find the write sessions without waiting for a slow disk. If not, the I/O
+     * threads load the sessions, and the caller must give the writes back. This happens after an election, and after a
+     * partition was idle.
+     */
+    final boolean prepareSessions() {
+        var current = evaluator;
+        if (current == null) {
+            return coldWrites.prepareSessions();
+        }
+        if (current.hasSessionsToLoad() && coldWrites.isDiskSlow()) {
+            if (!coldWrites.prepareSessions()) {
+                return false;
+            }
+            local.resources().stalls().watch(() -> {
+                current.loadSessions();
+                return null;
+            });
+        }
+        return true;
     }
 
     /** Whether the entry of a {@link #split} is not applied yet, and this replica is still the primary. */
@@ -130,8 +151,11 @@ class Proposer {
         if (batches.isEmpty() && !current.hasNews()) {
             return new Proposal(null, List.of(), List.of(), 0);
         }
-        var requests = Lists.transform(
-                batches, write -> new Evaluator.Request(write.stamp(), write.operations(), write.tags()));
+        var requests = new ArrayList<Evaluator.Request>(batches.size());
+        for (var write : batches) {
+            var loading = coldWrites.stillLoading(write);
+            requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), loading));
+        }
         var result = current.evaluateAtMicros(requests, local.nowMicros(), batchBytes, mostOperations);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
@@ -139,13 +163,14 @@ class Proposer {
         var operations = new ArrayList<byte[]>();
         for (var outcomes : result.responses()) {
             var write = batches.get(evaluated.size());
+            var loading = requests.get(evaluated.size()).loading();
             evaluated.add(new Evaluated(write, write.sinceNanos(), outcomes));
             for (int i = 0; i < outcomes.size(); i++) {
                 if (!Deferral.isDeferred(outcomes.get(i))) {
                     operations.add(write.operations().get(i));
                 }
             }
-            coldWrites.loadDeferred(write, outcomes);
+            coldWrites.loadDeferred(write, outcomes, loading);
         }
         if (result.isStarved()) {
             batches.remove(evaluated.size()).reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);

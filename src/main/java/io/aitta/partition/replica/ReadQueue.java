@@ -6,6 +6,7 @@ import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.partition.replica.cold.IoThreads;
+import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
@@ -196,7 +197,8 @@ final class ReadQueue {
         }
         loading.incrementAndGet();
         var trials = local.trials().ofReads(keys.gets());
-        local.loadRows(trials, IoThreads.Priority.REQUEST, read.deadlineNanos(), () -> {
+        var time = LoadTime.until(read.deadlineNanos(), local::nowNanos);
+        local.loadRows(trials, IoThreads.Priority.REQUEST, time, () -> {
             loading.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");

@@ -533,7 +533,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 .or(() -> proposer.mayEvaluate(status)
                         ? Optional.empty()
                         : Optional.of(
-                                new io.aitta.raft.Effect.Declined(Reason.WINDOW_FULL, "the log is not applied yet")));
+                                new io.aitta.raft.Effect.Declined(Reason.WINDOW_FULL, "the log is not applied yet")))
+                .or(() -> proposer.prepareSessions()
+                        ? Optional.empty()
+                        : Optional.of(
+                                new io.aitta.raft.Effect.Declined(Reason.WINDOW_FULL, "the sessions are loading")));
         if (declined.isPresent()) {
             inFlight.decline(writes);
             // Publish first, so that the parent sees the status that caused the batch to be declined.

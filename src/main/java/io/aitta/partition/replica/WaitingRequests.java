@@ -154,6 +154,9 @@ final class WaitingRequests {
         if (proposing != null || !mayProposeNext(status)) {
             return WriteDelay.LOG_BUSY;
         }
+        if (local.isLoadingSessions) {
+            return WriteDelay.COLD_SESSIONS;
+        }
         return replicaContext.replicas().clock().isSure() ? null : WriteDelay.CLOCK_UNSURE;
     }
 

@@ -15,6 +15,7 @@ import io.aitta.partition.routing.LaneBatch.State;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
@@ -360,9 +361,22 @@ final class Lane {
     }
 
     private void awaitNotices(List<SetAside> writes, LaneBatch batch) {
+        var loading = new HashSet<QueuedWrite.Call>();
         for (var aside : Lists.reverse(writes)) {
-            aside.write().onSetAside(aside.delay());
-            requeueUnwritten(aside.write(), aside.delay());
+            var write = aside.write();
+            write.onSetAside(aside.delay());
+            requeueUnwritten(write, aside.delay());
+            if (write.waitsForLongLoad() && write.call.policy.getsOvertime()) {
+                loading.add(write.call);
+            }
+        }
+        if (!loading.isEmpty()) {
+            long now = table.node.clock.nanos();
+            for (var write : queue) {
+                if (loading.contains(write.call)) {
+                    write.renewDeadline(now);
+                }
+            }
         }
         batch.earlyNotices.forEach(queue::release);
     }

@@ -32,6 +32,11 @@ final class LaneDeadlines {
     private static final Rejection LATE =
             new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
 
+    private static final Rejection LATE_AND_COLD = new Rejection(
+            ErrorReason.DEADLINE_EXCEEDED,
+            "the deadline passed while the write waited for rows from the disk, and it had no effect; try again with a"
+                    + " longer deadline, or with fewer keys");
+
     private final OpenWrites open;
 
     /**
@@ -60,9 +65,9 @@ final class LaneDeadlines {
      */
     void expire(QueuedWrite write, long nowNanos) {
         if (isLate(write, nowNanos)) {
-            open.complete(
-                    write,
-                    write.isBound() ? new WriteReply.Unknown(rejectionAtDeadline.message()) : rejectionAtDeadline);
+            var rejection =
+                    write.wasDeferred() && rejectionAtDeadline.equals(LATE) ? LATE_AND_COLD : rejectionAtDeadline;
+            open.complete(write, write.isBound() ? new WriteReply.Unknown(rejection.message()) : rejection);
         }
     }
 

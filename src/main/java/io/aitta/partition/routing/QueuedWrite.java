@@ -18,7 +18,7 @@ class QueuedWrite extends OpenWrites.Link {
     /**
      * How often the primary may defer a write to load its rows. The second time covers rows that were evicted again, or
      * that the first load did not foresee. After that, the primary evaluates the write even if it must wait for the
-     * disk.
+     * disk, but only when the load in progress has ended.
      */
     private static final int MAX_DEFERRALS = 2;
 
@@ -100,8 +100,18 @@ class QueuedWrite extends OpenWrites.Link {
         return deferrals < MAX_DEFERRALS;
     }
 
+    boolean wasDeferred() {
+        return deferrals > 0;
+    }
+
+    /** Whether the primary has deferred this write beyond the usual number of times, because a load takes seconds. */
+    boolean waitsForLongLoad() {
+        return deferrals > MAX_DEFERRALS;
+    }
+
     /**
-     * Restarts this write's timeout, so that the time taken by earlier writes of its call does not count against it.
+     * Restarts this write's timeout, so that the time taken by earlier writes of its call, or by a load that the
+     * primary limits itself, does not count against it.
      */
     void renewDeadline(long nowNanos) {
         deadlineNanos += Math.max(0, nowNanos + call.timeoutNanos - deadlineNanos);

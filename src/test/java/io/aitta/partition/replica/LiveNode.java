@@ -94,6 +94,14 @@ public final class LiveNode implements AutoCloseable {
     }
 
     LiveNode(String name, Path dir, Assignments placements, LiveNode seed, SnapshotLimits snapshotLimits) {
+        this(name, dir, placements, seed, snapshotLimits, new Sizes(8 << 20, 4 << 20, Duration.ofSeconds(5)));
+    }
+
+    /** @param cacheBytes the size of the block cache, and of the row cache */
+    public record Sizes(long cacheBytes, long writeBufferBytes, Duration executionTime) {}
+
+    public LiveNode(
+            String name, Path dir, Assignments placements, LiveNode seed, SnapshotLimits snapshotLimits, Sizes sizes) {
         id = new NodeId(name);
         peers = new LiveHealth(id);
         var config = ConfigFactory.parseMap(
@@ -106,7 +114,7 @@ public final class LiveNode implements AutoCloseable {
                 new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000),
                 Tracing.off(),
                 name);
-        store = RocksStore.open(dir.resolve("store"), 8 << 20, 4 << 20);
+        store = RocksStore.open(dir.resolve("store"), sizes.cacheBytes(), sizes.writeBufferBytes());
         kit = ActorTestKit.create("live", journal.overrides().withFallback(config));
         replicas.resources().stalls().start(id, kit.system(), journal::busyNanos, StallDetector.LIMIT);
         health = peers.monitor(kit, replicas.resources().stalls()::fault);
@@ -141,7 +149,7 @@ public final class LiveNode implements AutoCloseable {
                         SizeLimits.APPEND,
                         16,
                         256),
-                new ReplicaContext.ReplicaLimits(1_000, 1_000, 256, 512 << 10, Duration.ofSeconds(5)),
+                new ReplicaContext.ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()),
                 snapshotLimits,
                 store,
                 journal.binlogs(),

@@ -382,7 +382,7 @@ class RowCacheTest {
         };
         Runnable trial = () -> new Trials(replica.applyState(), false, 1, System::nanoTime)
                 .ofReads(gets)
-                .forEach(each -> each.run(replica.rows()));
+                .forEach(each -> each.run(replica.rows(), 1));
         var isDone = new AtomicBoolean();
         var threads = Executors.newCachedThreadPool();
         var readers = Stream.of(check, check, trial)

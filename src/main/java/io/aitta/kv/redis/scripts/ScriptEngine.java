@@ -72,7 +72,7 @@ final class ScriptEngine {
         engine.keys = keys;
         engine.replies = new LuaReplies(keys, call.maxBytes());
         engine.sandbox.allowRequestsOf(call.maxBytes());
-        engine.sandbox.allowSharedMemory(!keys.isTrial());
+        engine.sandbox.setExpendable(keys.isTrial());
         try {
             return engine.runUnlessMiss(limitNanos);
         } catch (Limits.TimedOut timedOut) {
@@ -133,7 +133,7 @@ final class ScriptEngine {
         call = null;
         keys = null;
         miss = null;
-        sandbox.allowSharedMemory(true);
+        sandbox.setExpendable(false);
         if (!sandbox.isReusable() || !offerIdle(this)) {
             sandbox.close();
         }

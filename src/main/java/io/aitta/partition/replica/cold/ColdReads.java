@@ -1,10 +1,11 @@
 package io.aitta.partition.replica.cold;
 
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Trial;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.cold.IoThreads.Priority;
 import io.aitta.partition.replica.flow.StallDetector;
-import io.aitta.partition.transport.NodeClock;
 import io.aitta.storage.rocksdb.DiskLatency;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.List;
@@ -18,7 +19,7 @@ import java.util.function.Supplier;
  * The design follows the swap threads of Redis-on-Rocks and Garnet's pending operations.
  *
  * <p>Loading is only a prefetch. It fills the caches, and the request then reads as it always does. The last attempt
- * may wait for the disk, so a wrong guess or an eviction costs time, but neither correctness nor progress.
+ * may wait for the disk, up to its time limit, so a wrong guess or an eviction costs time, but not correctness.
  *
  * <p>There is one for each node. Thread-safe. Not final, because the simulator replaces the disk and the threads.
  */
@@ -28,11 +29,12 @@ public class ColdReads {
      *
      * @param stalls notices a read that hangs
      */
-    public record Source(PartitionId id, ReplicaStore store, NodeClock clock, StallDetector stalls) {}
+    public record Source(PartitionId id, ReplicaStore store, StallDetector stalls) {}
 
     private final DiskLatency disk;
     private final IoThreads threads;
     private final LongAdder loads = new LongAdder();
+    private final WorkMemory memory = WorkMemory.strict(HeapShare.LARGE_WRITES.bytes());
 
     /** @param ioThreads the maximum number of concurrent disk reads; at least 1 */
     public ColdReads(DiskLatency disk, int ioThreads) {
@@ -61,13 +63,21 @@ public class ColdReads {
     /**
      * Loads the rows that requests are likely to read. Does not block.
      *
-     * @param deadlineNanos no more rows are loaded after this time, by the node's clock
+     * @param time no more rows are loaded when this time is up
      * @param then runs afterwards on an I/O thread, whether or not the loading has succeeded
      */
-    public final void load(Source replica, List<Trial> trials, Priority priority, long deadlineNanos, Runnable then) {
+    public final void load(Source replica, List<Trial> trials, Priority priority, LoadTime time, Runnable then) {
         loads.increment();
         // One load may use all threads, because it can stand for the reads of many connections.
-        new RowLoad(replica, executor(priority), threads.limit(), deadlineNanos, then).start(trials);
+        new RowLoad(replica, disk, executor(priority), threads.limit(), time, memory.claim(), then).start(trials);
+    }
+
+    /**
+     * The memory of all large loads and their trials. It is as much as large writes get, but a pool of its own, so that
+     * a load never makes a real request wait for memory.
+     */
+    public final WorkMemory memory() {
+        return memory;
     }
 
     public final IoThreads threads() {

@@ -2,16 +2,18 @@ package io.aitta.partition.replica.cold;
 
 import io.aitta.kv.Trial;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.storage.rocksdb.DiskLatency;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
@@ -22,89 +24,179 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds the rows of some requests, and loads them concurrently, in passes. Each pass runs the requests' {@link Trial}s
  * as if every row outside the heap were missing, and then reads all those rows at once. So the first pass of an HMGET
- * finds the hash's header, and the second finds all its fields. A range of rows is read by the trial itself. In the
- * last pass, the trials read each row from the disk themselves, so that even a long chain of dependent reads is loaded.
+ * finds the hash's header, and the second finds all its fields.
  *
- * <p>No thread waits for another: the thread that finishes a step last begins the next step.
+ * <p>A trial always starts from the beginning, so each pass must get much further than the one before:
+ *
+ * <ul>
+ *   <li>A trial that has run out of time or of guesses gets eight times as much of both. It does not get all at once,
+ *       because a script may loop for ever on an invented row.
+ *   <li>A trial that has found few rows for its work follows a chain of dependent reads, or fails on invented rows. In
+ *       the next pass it reads twice as many rows from the disk itself as it has used so far, before it guesses again.
+ * </ul>
+ *
+ * <p>The load ends when every trial has run to its end without a guess, or when the {@link LoadTime} is up. No thread
+ * waits for another: the thread that finishes a step last begins the next step.
  */
 final class RowLoad {
     private static final Logger LOG = LoggerFactory.getLogger(RowLoad.class);
-    private static final int MAX_PASSES = 4;
 
-    /** No further pass begins after this long, so that slow requests are not run again and again. */
-    private static final long PASSES_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /** Trials do not guess in this pass, so that a load ends even if other writes keep changing what it needs. */
+    private static final int LAST_PASS = 16;
+
+    /** Up to this pass, trials guess however few rows they find: a command needs a header, and then its elements. */
+    private static final int GUESSING_PASSES = 3;
+
+    private static final int EFFORT_GROWTH = 8;
+
+    /** How many rows a trial may guess in one pass, at the least effort. */
+    private static final int GUESSES = 10_000;
+
+    /** A guess saves one wait for the disk, in which a trial could use about this many rows that are in memory. */
+    private static final int READS_PER_GUESS = 32;
+
+    /** A pass with fewer guesses has not been worth its hand-overs between threads. */
+    private static final int FEW_GUESSES = 8;
+
+    private static final int MIN_WAITS = 64;
+
+    /** A trial reads its first few ranges itself, because finding out whether a range is cached costs an iterator. */
+    private static final int UNCHECKED_RANGES = 8;
+
+    /** How many bytes of a guessed range are loaded: two blocks. The next pass reads the rest, if it needs more. */
+    private static final int RANGE_BYTES = 16 << 10;
+
+    /** The heap for the keys of guessed rows is claimed in steps of this size. The first step needs no claim. */
+    private static final int KEY_STEP_BYTES = 3 << 19;
 
     /**
-     * The maximum heap for the row keys of one load, enough for about 10,000 short keys. The request itself reads any
-     * further rows.
+     * The heap bytes that tracking a key takes beyond the key itself: a map entry, a queue node, a {@link ByteBuffer},
+     * a task and an array header.
      */
-    private static final int MAX_KEY_BYTES = 3 << 19;
+    private static final int KEY_OVERHEAD = 152;
 
     /**
-     * The heap bytes that tracking a key takes beyond the key itself: a map entry, a queue node, a {@link ByteBuffer}
-     * and an array header.
+     * A trial, and what it may do in its next pass.
+     *
+     * @param effort see {@link Trial#run}
+     * @param waits how many rows the trial reads from the disk itself, before it guesses
      */
-    private static final int KEY_OVERHEAD = 128;
+    private record Search(Trial trial, int effort, long waits) {
+        boolean isLong() {
+            return effort > 1 || waits > 0;
+        }
+    }
 
     private final ColdReads.Source replica;
     private final ReplicaStore store;
+    private final DiskLatency disk;
     private final Executor threads;
     private final int maxTasks;
-    private final long deadlineNanos;
+    private final LoadTime time;
     private final Runnable then;
-    private final long begunNanos;
 
-    /** For each row key, the number of the pass that first asked for the row. */
+    /** For each row key, or start of a range, the number of the pass that first asked for it. */
     private final Map<ByteBuffer, Integer> found = new ConcurrentHashMap<>();
 
-    private final AtomicInteger keyBytes = new AtomicInteger();
+    /** The number of groups of trials that are in a pass. */
+    private final AtomicInteger groups = new AtomicInteger(1);
+
+    // Guarded by this.
+    private final WorkMemory.Claim keyMemory;
+    private long keyBytes;
 
     /**
      * @param maxTasks how many tasks the load may have queued or running, so that a large request takes turns with the others
+     * @param keyMemory an empty claim, which the load closes
      */
-    RowLoad(ColdReads.Source replica, Executor threads, int maxTasks, long deadlineNanos, Runnable then) {
+    RowLoad(
+            ColdReads.Source replica,
+            DiskLatency disk,
+            Executor threads,
+            int maxTasks,
+            LoadTime time,
+            WorkMemory.Claim keyMemory,
+            Runnable then) {
         this.replica = replica;
         this.store = replica.store();
+        this.disk = disk;
         this.threads = threads;
         this.maxTasks = maxTasks;
-        this.deadlineNanos = deadlineNanos;
+        this.time = time;
+        this.keyMemory = keyMemory;
         this.then = then;
-        this.begunNanos = replica.clock().nanos();
     }
 
     void start(List<Trial> trials) {
-        threads.execute(() -> pass(1, trials));
+        threads.execute(() ->
+                pass(1, trials.stream().map(trial -> new Search(trial, 1, 0)).toList()));
     }
 
-    private void pass(int pass, List<Trial> trials) {
-        var missing = new ConcurrentLinkedQueue<byte[]>();
-        var unfinished = new ConcurrentLinkedQueue<Trial>();
-        Consumer<Trial> run = trial -> {
-            var rows = new GuessedRows(pass, missing);
-            if (trial.run(rows) && rows.hasGuessed) {
-                unfinished.add(trial);
-            }
+    private void pass(int pass, List<Search> searches) {
+        var missing = new ConcurrentLinkedQueue<Runnable>();
+        var unfinished = new ConcurrentLinkedQueue<Search>();
+        Consumer<Search> run = search -> {
+            var rows = new GuessedRows(pass, search, missing);
+            rows.nextSearch(search.trial.run(rows, search.effort))
+                    .ifPresentOrElse(unfinished::add, search.trial::onFinished);
         };
         Runnable next = () -> {
-            if (unfinished.isEmpty() || replica.clock().nanos() - begunNanos > PASSES_NANOS) {
-                then.run();
-            } else {
-                pass(pass + 1, List.copyOf(unfinished));
+            if (!unfinished.isEmpty() && pass < LAST_PASS && !time.isUp()) {
+                continueWith(pass + 1, List.copyOf(unfinished));
+            } else if (groups.decrementAndGet() == 0) {
+                end();
             }
         };
-        forEach(trials, run, () -> forEach(List.copyOf(missing), this::load, next));
+        forEach(searches, run, () -> forEach(List.copyOf(missing), this::load, next));
     }
 
-    private void load(byte[] rowKey) {
+    /** Long trials continue in a group of their own, so that the others do not wait for their passes. */
+    private void continueWith(int pass, List<Search> searches) {
+        var longOnes = searches.stream().filter(Search::isLong).toList();
+        if (longOnes.isEmpty() || longOnes.size() == searches.size()) {
+            pass(pass, searches);
+            return;
+        }
+        groups.incrementAndGet();
+        threads.execute(() -> pass(pass, longOnes));
+        pass(pass, searches.stream().filter(search -> !search.isLong()).toList());
+    }
+
+    private void end() {
+        synchronized (this) {
+            keyMemory.close();
+        }
+        then.run();
+    }
+
+    private void load(Runnable read) {
         try {
             replica.stalls().watch(() -> {
-                store.load(rowKey);
+                read.run();
                 return null;
             });
         } catch (StoreException failure) {
             // The request reads the row itself, and reports the failure.
             LOG.debug("A row of {} was not loaded", replica.id(), failure);
         }
+    }
+
+    private void loadStartOf(byte[] from, byte[] to, boolean reverse) {
+        var bytes = new AtomicInteger();
+        store.rows().visit(from, to, reverse, (key, row) -> bytes.addAndGet(key.length + row.length) < RANGE_BYTES);
+    }
+
+    /** Returns false if the node has no memory for tracking another key. */
+    private synchronized boolean reserveKey(int bytes) {
+        if (keyBytes + bytes + KEY_OVERHEAD > KEY_STEP_BYTES + keyMemory.bytes()) {
+            try {
+                keyMemory.add(KEY_STEP_BYTES);
+            } catch (WorkMemory.Exhausted full) {
+                return false;
+            }
+        }
+        keyBytes += bytes + KEY_OVERHEAD;
+        return true;
     }
 
     /** Runs an action for each item, on this I/O thread and others, and then {@code next}. */
@@ -120,7 +212,7 @@ final class RowLoad {
             public void run() {
                 int item = begun.getAndIncrement();
                 try {
-                    if (deadlineNanos - replica.clock().nanos() > 0) {
+                    if (!time.isUp()) {
                         action.accept(items.get(item));
                     }
                 } finally {
@@ -141,39 +233,96 @@ final class RowLoad {
 
     /**
      * The rows as one trial sees them in one pass. A row that is neither in the heap nor loaded by an earlier pass is
-     * guessed to be absent, and its key is recorded for loading.
+     * guessed to be absent, and is recorded for loading. Likewise, a range that is not cached is guessed to be empty.
      */
     private final class GuessedRows implements RowReader {
         private final RowReader rows = store.rows();
         private final int pass;
-        private final Queue<byte[]> missing;
-        boolean hasGuessed;
+        private final Search search;
+        private final Queue<Runnable> missing;
+        private long reads;
+        private long ranges;
+        private long waits;
+        private long guesses;
+        private boolean isOutOfGuesses;
 
-        GuessedRows(int pass, Queue<byte[]> missing) {
+        GuessedRows(int pass, Search search, Queue<Runnable> missing) {
             this.pass = pass;
+            this.search = search;
             this.missing = missing;
+        }
+
+        /** The trial's next pass, by the rules of the class comment; empty if another pass would find nothing. */
+        Optional<Search> nextSearch(Trial.End end) {
+            boolean isCut = isOutOfGuesses || end == Trial.End.OUT_OF_TIME;
+            boolean mayGetFurther = isCut && (search.effort < Trial.FULL_EFFORT || guesses + waits > 0);
+            if (!mayGetFurther && (guesses == 0 || end == Trial.End.INDEPENDENT)) {
+                return Optional.empty();
+            }
+            int effort = isCut ? Math.min(EFFORT_GROWTH * search.effort, Trial.FULL_EFFORT) : search.effort;
+            boolean keepsGuessing = pass < GUESSING_PASSES
+                    || isCut && waits == 0
+                    || guesses >= Math.max(FEW_GUESSES, reads / READS_PER_GUESS);
+            return Optional.of(new Search(search.trial, effort, keepsGuessing ? 0 : Math.max(MIN_WAITS, 2 * reads)));
         }
 
         @Override
         public byte @Nullable [] get(byte[] key) {
-            var wrapped = ByteBuffer.wrap(key);
-            if (pass == MAX_PASSES || found.getOrDefault(wrapped, pass) < pass || store.isInHeap(key)) {
-                return rows.get(key);
-            }
-            if (keyBytes.get() > MAX_KEY_BYTES) {
-                throw new NotCached();
-            }
-            if (found.putIfAbsent(wrapped, pass) == null) {
-                keyBytes.addAndGet(key.length + KEY_OVERHEAD);
-                missing.add(key);
-            }
-            hasGuessed = true;
-            return null;
+            reads++;
+            boolean isGuessed = !wasLoaded(key) && !store.isInHeap(key) && guess(key, 0, () -> store.load(key));
+            return isGuessed ? null : rows.get(key);
         }
 
         @Override
         public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-            return rows.visit(from, to, reverse, visitor);
+            reads++;
+            byte[] start = reverse ? to : from;
+            boolean isGuessed = ++ranges > UNCHECKED_RANGES
+                    && !wasLoaded(start)
+                    && !isStartCached(from, to, reverse)
+                    && guess(start, to.length, () -> loadStartOf(from, to, reverse));
+            return !isGuessed && rows.visit(from, to, reverse, visitor);
+        }
+
+        private boolean wasLoaded(byte[] key) {
+            return found.getOrDefault(ByteBuffer.wrap(key), pass) < pass;
+        }
+
+        private boolean isStartCached(byte[] from, byte[] to, boolean reverse) {
+            try {
+                disk.withoutWaiting(() -> rows.visit(from, to, reverse, (key, row) -> false));
+                return true;
+            } catch (NotCached cold) {
+                return false;
+            }
+        }
+
+        /**
+         * Decides about a row or range that is not in memory.
+         *
+         * @param moreBytes the heap that {@code read} keeps besides the key
+         * @return true if {@code read} will run after the pass; false if the trial must wait for the disk now
+         * @throws NotCached to end the trial
+         */
+        private boolean guess(byte[] key, int moreBytes, Runnable read) {
+            isOutOfGuesses = guesses >= (long) GUESSES * search.effort;
+            if (isOutOfGuesses || time.isUp()) {
+                throw new NotCached();
+            }
+            var wrapped = ByteBuffer.wrap(key);
+            if (pass == LAST_PASS
+                    || waits < search.waits
+                    || !found.containsKey(wrapped) && !reserveKey(key.length + moreBytes)) {
+                time.countRow();
+                waits++;
+                return false;
+            }
+            if (found.putIfAbsent(wrapped, pass) == null) {
+                time.countRow();
+                missing.add(read);
+            }
+            guesses++;
+            return true;
         }
 
         /**

@@ -93,7 +93,10 @@ public interface PartitionAccess {
             return this == KEEP_TRYING;
         }
 
-        /** Whether the writes may exceed their deadline while the primary runs {@linkplain Write#hasScript a script}. */
+        /**
+         * Whether the writes may exceed their deadline while the primary runs {@linkplain Write#hasScript a script}, or
+         * loads their rows.
+         */
         public boolean getsOvertime() {
             return this == KEEP_TRYING;
         }

@@ -62,7 +62,8 @@ import picocli.CommandLine.Option;
                     + "password can also be in REDISCLI_AUTH. Writes to Redis during the import may be missed.",
             "--follow misses none. It attaches as a replica, loads a snapshot into empty tables, applies every "
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
-                    + "the command with --finish, and start the writers on Aitta. Both need the role admin for the tables. See docs/MOVING-DATA.md.",
+                    + "the command with --finish, and start the writers on Aitta. Both need the role admin for the "
+                    + "tables, and their default --timeout is 30s. See docs/MOVING-DATA.md.",
             "If the URL names any node of a Redis Cluster, --follow takes all its primaries, into a table that may be "
                     + "sharded. It follows failovers and reshardings there."
         },
@@ -257,8 +258,9 @@ final class ImportCommand extends CliCommand {
                         : address + ": " + e.getMessage();
                 throw CommandException.rejected(problem + (bytes > 0 ? "; --resume continues from here" : ""));
             } catch (AittaException e) {
+                String advice = e instanceof OutcomeUnknown ? ". If it stops there again, add '--timeout 60s'" : "";
                 throw new CommandException(
-                        ExitStatus.of(e), CommandException.describe(e) + "; --resume continues from here");
+                        ExitStatus.of(e), CommandException.describe(e) + "; --resume continues from here" + advice);
             }
         }
 
@@ -355,7 +357,8 @@ final class ImportCommand extends CliCommand {
                         .setSinglePartition(true)
                         .build());
             }
-            return client().table(table).withDeadline(settings().timeout());
+            var timeout = follows() ? timeoutOption().orElse(LiveImport.TIMEOUT) : settings().timeout();
+            return client().table(table).withDeadline(timeout);
         }
 
         @Override

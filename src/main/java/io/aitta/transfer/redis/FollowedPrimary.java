@@ -23,8 +23,24 @@ final class FollowedPrimary implements Closeable {
      *
      * @param database the Redis database that is selected at this position
      * @param changes the number of commands before this position
+     * @param idleBytes how many bytes right before this position change nothing, such as PING and Sentinel's messages
      */
-    record Position(long offset, int database, long changes) {}
+    record Position(long offset, int database, long changes, long idleBytes) {
+        /** The offset from which the data has been as it is at this position. */
+        long changedOffset() {
+            return offset - idleBytes;
+        }
+
+        /**
+         * The position from which to continue in a history that has forked from this one at an offset. A primary goes on
+         * sending idle bytes until it learns that it was replaced. The new primary begins with a SELECT.
+         */
+        Position forkedAt(long fork) {
+            return fork >= changedOffset() && fork < offset
+                    ? new Position(fork, database, changes, fork - changedOffset())
+                    : this;
+        }
+    }
 
     /**
      * What the progress file stores about one primary. Release 0.2.0 wrote none of the last three components, and no
@@ -104,9 +120,10 @@ final class FollowedPrimary implements Closeable {
         return replicationId;
     }
 
-    /** Continues with a link that is at the position {@link #read}, and closes the previous link. */
-    void use(Shard shard, ReplicationLink next) throws IOException {
+    /** Continues with a link, up to whose position all changes must be applied, and closes the previous link. */
+    void use(Shard shard, ReplicationLink next, Position position) throws IOException {
         close();
+        read = sent = applied = position;
         address = shard.address();
         node = shard.node();
         replicationId = next.replicationId();

@@ -24,7 +24,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 
 /**
  * A table that follows a database of Redis, and the writes that are waiting to be sent to it. Each partition stores its
@@ -189,7 +188,7 @@ final class FollowedTable {
             boolean hasSnapshot = before.stream()
                     .flatMap(state -> state.getPositionsList().stream())
                     .anyMatch(position -> position >= 0);
-            if (hasSnapshot || before.size() < partitions.size() && hasKey(any -> true)) {
+            if (hasSnapshot || before.size() < partitions.size() && table.hasKeys()) {
                 throw new TransferFailure("table '" + name() + "' is not empty; "
                         + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
                         + "delete its keys with 'aitta -t " + name() + " flush'");
@@ -203,11 +202,6 @@ final class FollowedTable {
                 throw lost();
             }
         });
-    }
-
-    /** Scans the keys that have not expired. */
-    boolean hasKey(Predicate<ByteString> matches) {
-        return table.hasKey(matches);
     }
 
     /** The slot ranges of the partitions that have at least one of these slots. */

@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Predicate;
 
 /**
  * Everything outside the process that a {@link LiveImport} uses: the clock, Redis, the tables and the progress file.
@@ -38,8 +37,8 @@ interface ImportHost extends RedisInfo.Queries, Closeable {
 
         void flush();
 
-        /** Scans the keys that have not expired. */
-        boolean hasKey(Predicate<ByteString> matches);
+        /** Whether it has a key that has not expired. */
+        boolean hasKeys();
     }
 
     /** As {@link System#nanoTime}. */

@@ -201,23 +201,29 @@ final class ImportLoop {
      * new primary continues the replication history of the old one.
      */
     private void connect(FollowedPrimary primary) throws IOException {
+        state.drain();
         if (primary.reconnects > 0 || shards.withHistory(primary.replicationId()).isEmpty()) {
             shards.survey();
         }
         var shard = shards.withHistory(primary.replicationId())
                 .orElseThrow(() -> new IOException(shards.failure().orElse("its shard has no primary")));
-        var link = ReplicationLink.after(host, shard.address(), primary.replicationId(), primary.read.offset());
+        var info = RedisInfo.of(host, shard.address());
+        state.warnOfEffectsOn(shard.address(), info);
+        var from = info.previousId().equals(primary.replicationId())
+                ? primary.read.forkedAt(info.forkOffset())
+                : primary.read;
+        var link = ReplicationLink.after(host, shard.address(), primary.replicationId(), from.offset());
         boolean isNewHistory = !link.replicationId().equals(primary.replicationId());
         try {
             if (link.hasSnapshot()) {
-                throw lostChanges(shard, primary);
+                throw info.isReplica() ? lostChangesOnReplica(shard, info) : lostChanges(shard, primary);
             }
             requireCommonHistory(shard, primary, link, isNewHistory);
         } catch (IOException | RuntimeException e) {
             link.close();
             throw e;
         }
-        primary.use(shard, link);
+        primary.use(shard, link, from);
         if (isNewHistory) {
             // With the old id in the file, --resume would take the changes of the new primary for lost ones.
             state.save(false);
@@ -228,6 +234,13 @@ final class ImportLoop {
         return new TransferFailure(shard.address() + " no longer has the changes after offset " + primary.read.offset()
                 + ", because it has restarted, has lost changes in a failover, or its repl-backlog-size is too small."
                 + " If it is the right server, " + LiveImport.START_AGAIN);
+    }
+
+    /** A replaced primary forgets its history when it loads a snapshot of the new one. */
+    private TransferFailure lostChangesOnReplica(Shard shard, RedisInfo info) throws IOException {
+        return new TransferFailure(shard.address() + " no longer has the changes that the import needs, but its primary "
+                + info.primary(address) + " may have them; continue with --resume, the URL of that primary and"
+                + " '--progress-file " + host.progressFile() + "'");
     }
 
     /**
@@ -245,7 +258,7 @@ final class ImportLoop {
         if (!info.replicationId().equals(link.replicationId())) {
             throw new IOException("its replication history has changed again");
         }
-        long common = isNewHistory ? info.number("second_repl_offset") - 1 : info.number("master_repl_offset");
+        long common = isNewHistory ? info.forkOffset() : info.number("master_repl_offset");
         if (applied > common) {
             throw new TransferFailure("the tables have changes that " + shard.address()
                     + " has lost in a failover or restart; " + LiveImport.START_AGAIN);

@@ -26,6 +26,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -106,6 +107,7 @@ final class ImportState implements Closeable {
     private final int ownSource;
     private final WriteWindow<RedisReply> window = new WriteWindow<>(MAX_OPERATIONS_AT_ONCE, Pump.TRIES);
     private final Map<Integer, FollowedTable> tables = new TreeMap<>();
+    private final Set<String> warnings = new HashSet<>();
 
     private long generation;
     private long ownWrites;
@@ -157,6 +159,15 @@ final class ImportState implements Closeable {
 
     ImportResult result(boolean complete) {
         return new ImportResult(appliedChanges(), Math.max(0, appliedChanges() - failed), 0, failed, complete);
+    }
+
+    /** Must be called before each link is opened, because a failover or CONFIG SET changes the effects. */
+    void warnOfEffectsOn(RedisAddress server, RedisInfo info) {
+        for (String effect : ReplicationLink.effectsOn(info)) {
+            if (warnings.add(server + " " + effect)) {
+                target.warn(server + " " + effect);
+            }
+        }
     }
 
     // ---- the progress file and the plan -------------------------------------------------------------------------
@@ -252,7 +263,7 @@ final class ImportState implements Closeable {
             throw new TransferFailure("an import can follow " + (LiveImportState.MAX_SOURCES - 1)
                     + " shards, including those that have been removed; " + LiveImport.START_AGAIN);
         }
-        var start = new FollowedPrimary.Progress("", replicationId, new Position(offset, 0, 0), null, null, null);
+        var start = new FollowedPrimary.Progress("", replicationId, new Position(offset, 0, 0, 0), null, null, null);
         var primary = new FollowedPrimary(host, address, nextSource++, start);
         primaries.add(primary);
         return primary;
@@ -439,7 +450,9 @@ final class ImportState implements Closeable {
             table(ofDatabase.getKey()).add(primary.source, new Write(link.offset(), commands));
             changes += ofDatabase.getValue().size();
         }
-        primary.read = new Position(link.offset(), transaction.database(), changes);
+        boolean isIdle = changes == primary.read.changes() && transaction.flushedSlots().isEmpty();
+        long idleBytes = isIdle ? link.offset() - primary.read.changedOffset() : 0;
+        primary.read = new Position(link.offset(), transaction.database(), changes, idleBytes);
         primary.saw(transaction);
     }
 
@@ -485,7 +498,8 @@ final class ImportState implements Closeable {
     /**
      * Applies all commands that have been read, and then advances the position of every partition, even an idle one.
      * This verifies that all partitions still follow this import. They then skip a late copy of any of these commands,
-     * and all commands of primaries that are no longer followed.
+     * and all commands of primaries that are no longer followed. No position goes beyond the last change, because a
+     * failover may reuse the offsets of idle bytes.
      */
     void confirmAll() {
         drain();
@@ -494,7 +508,7 @@ final class ImportState implements Closeable {
             positions.put(source, Long.MAX_VALUE);
         }
         positions.remove(ownSource);
-        primaries.forEach(primary -> positions.put(primary.source, primary.read.offset()));
+        primaries.forEach(primary -> positions.put(primary.source, primary.read.changedOffset()));
         var nothing = List.of(new Command(FollowedTable.ALL_SLOTS, List.of()));
         for (var table : tables.values()) {
             positions.forEach((source, position) -> table.add(source, new Write(position, nothing)));

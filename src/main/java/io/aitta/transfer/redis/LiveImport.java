@@ -5,12 +5,14 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.kv.rows.LiveImportState;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.transfer.ImportResult;
 import io.aitta.transfer.redis.ImportState.Progress;
 import io.aitta.transfer.redis.Shards.Shard;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -23,6 +25,13 @@ import org.jspecify.annotations.Nullable;
  * called from other threads.
  */
 public final class LiveImport {
+    /**
+     * The default timeout of a request to a table. It must be well above the time for which an operation may run. A change
+     * that is too large is only rejected after that time, and the import would repeat it for ever if it never saw the
+     * rejection.
+     */
+    public static final Duration TIMEOUT = Duration.ofNanos(TimeLimit.DEFAULT_NANOS).multipliedBy(6);
+
     private static final long SMALL_BACKLOG_BYTES = 16 << 20;
 
     static final String START_AGAIN = "flush the tables and start again without --resume";
@@ -51,7 +60,7 @@ public final class LiveImport {
          * Compares the tables of these databases with Redis, before {@link LiveImport#finish} releases them, and
          * throws if they differ.
          */
-        default void verify(Set<Integer> databases) throws IOException {}
+        void verify(Set<Integer> databases) throws IOException;
     }
 
     private final RedisAddress address;
@@ -165,7 +174,7 @@ public final class LiveImport {
                 return state.result(false);
             } catch (UncheckedIOException e) {
                 throw new TransferFailure("'" + host.progressFile() + "' cannot be written ("
-                        + Throwables.getRootCause(e).getMessage() + "); correct that, and continue with --resume");
+                        + Throwables.getRootCause(e) + "); correct that, and continue with --resume");
             }
         }
     }
@@ -236,33 +245,17 @@ public final class LiveImport {
                     totalKeys += database.getValue();
                 }
             }
-            warnOfEffects(shard.address(), info, state.isCluster);
+            long backlog = info.number("repl_backlog_size");
+            if (backlog < SMALL_BACKLOG_BYTES) {
+                target.warn((state.isCluster ? shard.address() : "Redis") + " keeps only " + backlog + " bytes of"
+                        + " changes, so an interrupted import may not be resumable; consider 'CONFIG SET"
+                        + " repl-backlog-size 256mb'");
+            }
         }
         if (totalKeys == 0) {
             // Otherwise an import from an empty Redis would succeed with whatever the table has.
             state.table(mainDatabase());
         }
         return totalKeys;
-    }
-
-    /** Says how a server will behave differently with the import attached, and what would endanger the import. */
-    private void warnOfEffects(RedisAddress server, RedisInfo info, boolean isCluster) throws IOException {
-        long backlog = info.number("repl_backlog_size");
-        if (backlog < SMALL_BACKLOG_BYTES) {
-            target.warn((isCluster ? server : "Redis") + " keeps only " + backlog + " bytes of changes, so an"
-                    + " interrupted import may not be resumable; consider 'CONFIG SET repl-backlog-size 256mb'");
-        }
-        if (info.isReplica()) {
-            return;
-        }
-        if (info.has("min_slaves_good_slaves")) {
-            target.warn(server + " will count the import as one of its min-replicas-to-write, so it will accept writes"
-                    + " with one real replica fewer"
-                    + (isCluster ? "" : "; to avoid that, give the URL of a replica"));
-        }
-        if (!isCluster && info.has("master_failover_state") && info.number("connected_slaves") == 0) {
-            target.warn(server + " has no replica, but will not reject FAILOVER while the import is attached; that"
-                    + " command would pause writes until its TIMEOUT or FAILOVER ABORT");
-        }
     }
 }

@@ -22,7 +22,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The real clock, sockets, files and tables of a live import. Not thread-safe. */
@@ -90,16 +89,13 @@ final class LocalImportHost implements ImportHost {
         }
 
         @Override
-        public boolean hasKey(Predicate<ByteString> matches) {
+        public boolean hasKeys() {
             var page = new ScanPage(List.of(), ByteString.EMPTY);
             do {
                 page = table.scanPage(KeyRange.all(), ScanOptions.DEFAULT.keysOnly(), page.cursor())
                         .await();
-                if (page.entries().stream().anyMatch(entry -> matches.test(entry.key()))) {
-                    return true;
-                }
-            } while (!page.isLast());
-            return false;
+            } while (page.entries().isEmpty() && !page.isLast());
+            return !page.entries().isEmpty();
         }
     }
 

@@ -52,6 +52,21 @@ record RedisInfo(Map<String, String> fields) {
         return text("master_replid");
     }
 
+    /** The replication id before the last failover or restart. */
+    String previousId() {
+        return text("master_replid2");
+    }
+
+    /** The offset up to which the current history is that of {@link #previousId}. */
+    long forkOffset() throws IOException {
+        return number("second_repl_offset") - 1;
+    }
+
+    /** The primary of a replica, with the credentials of another address. */
+    RedisAddress primary(RedisAddress like) throws IOException {
+        return like.at(text("master_host"), (int) number("master_port"));
+    }
+
     boolean isClusterNode() {
         return text("cluster_enabled").equals("1");
     }

@@ -90,7 +90,7 @@ final class ReplicationLag {
             if (hops == MAX_HOPS) {
                 throw new IOException(address + " is a replica that has no primary");
             }
-            var primary = address.at(info.text("master_host"), (int) info.number("master_port"));
+            var primary = info.primary(address);
             try {
                 info = RedisInfo.of(host, primary);
             } catch (IOException e) {

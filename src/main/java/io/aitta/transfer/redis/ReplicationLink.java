@@ -10,6 +10,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -23,10 +24,11 @@ final class ReplicationLink implements Closeable {
     private static final String NO_HISTORY = "?";
 
     /**
-     * The address under which Redis lists this replica. It is not a valid host name, so Sentinel does not record the
-     * import as a replica, which it would remember as down for ever.
+     * The address under which Redis lists this replica. Sentinel reads the first port in that line of INFO, and ignores a
+     * replica whose port is invalid. It would otherwise remember the import as a replica that is down, for ever. Clients
+     * that discover replicas still find the port 0 that Redis appends.
      */
-    private static final String ANNOUNCED_ADDRESS = "(aitta-import)";
+    private static final String ANNOUNCED_ADDRESS = "aitta-import.invalid,port=-1";
 
     /**
      * The newest Valkey whose snapshots {@link RdbFile} reads. A replica that names no version gets the format of Redis 7.2,
@@ -48,6 +50,26 @@ final class ReplicationLink implements Closeable {
     private final String replicationId;
     private final boolean hasSnapshot;
     private long offset;
+
+    /** How a server will behave differently while a link is open, each as the predicate of a sentence. */
+    static List<String> effectsOn(RedisInfo server) {
+        var effects = new ArrayList<String>();
+        if (server.isReplica()) {
+            return effects;
+        }
+        if (server.has("min_slaves_good_slaves")) {
+            effects.add("will count the import as one of its min-replicas-to-write, so it will accept writes with one"
+                    + " real replica fewer"
+                    + (server.isClusterNode() ? "" : "; to avoid that, give the URL of a replica"));
+        }
+        boolean hasRealReplica = server.fields().values().stream()
+                .anyMatch(value -> value.startsWith("ip=") && !value.contains(ANNOUNCED_ADDRESS));
+        if (!server.isClusterNode() && server.has("master_failover_state") && !hasRealReplica) {
+            effects.add("has no replica, but will not reject FAILOVER while the import is attached; that command would"
+                    + " pause writes until its TIMEOUT or FAILOVER ABORT");
+        }
+        return effects;
+    }
 
     /** Asks for a snapshot, and the changes after it. */
     static ReplicationLink withSnapshot(ImportHost host, RedisAddress server) throws IOException {

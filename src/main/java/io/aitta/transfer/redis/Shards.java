@@ -229,7 +229,7 @@ final class Shards {
                     self.id,
                     Coverage.parse(self.slots),
                     info.replicationId(),
-                    info.text("master_replid2")));
+                    info.previousId()));
         } catch (IOException e) {
             failure = primary.address + ": " + Exceptions.messageOf(e);
             return Optional.empty();

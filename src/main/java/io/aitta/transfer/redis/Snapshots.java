@@ -63,48 +63,31 @@ final class Snapshots {
      */
     void loadMissing(List<Shard> shards, Map<Shard, FollowedPrimary> followed) throws IOException {
         state.confirmAll();
-        var owned = new BitSet();
-        shards.forEach(shard -> owned.or(shard.slots()));
-        var moved = new BitSet();
-        followed.forEach((shard, primary) -> moved.or(Coverage.without(primary.coverage.slots(), shard.slots())));
-        var unclean = Coverage.without(owned, state.coveredSlots());
-        if (!moved.isEmpty() && !hasEmptied(moved)) {
-            unclean.or(moved);
-        }
-        widenToPartitions(unclean);
-        moved.or(unclean);
-        if (!moved.isEmpty()) {
-            state.primaries.forEach(primary -> primary.coverage.remove(moved));
+        var missing = new BitSet();
+        shards.forEach(shard -> missing.or(shard.slots()));
+        missing.andNot(state.coveredSlots());
+        followed.forEach((shard, primary) -> missing.or(Coverage.without(primary.coverage.slots(), shard.slots())));
+        widenToPartitions(missing);
+        if (!missing.isEmpty()) {
+            state.primaries.forEach(primary -> primary.coverage.remove(missing));
             state.changePlan();
         }
         for (var table : state.tables()) {
-            table.partitionsWith(unclean).forEach(partition -> state.flush(table, partition));
+            table.partitionsWith(missing).forEach(partition -> state.flush(table, partition));
         }
         for (var shard : shards) {
             var primary = followed.get(shard);
-            if (primary == null || primary.coverage.outdatedCount() > 0 || shard.slots().intersects(moved)) {
-                load(shard, primary, moved);
+            if (primary == null || primary.coverage.outdatedCount() > 0 || shard.slots().intersects(missing)) {
+                load(shard, primary, missing);
                 state.changePlan();
             }
         }
     }
 
     /**
-     * Whether the previous owners of these slots have deleted each key by name, as they do when they migrate keys. After
-     * an atomic migration, Redis sends TRIMSLOTS instead. If a pause of writes delays that command, the scan finds the
-     * keys, unless all of them have expired.
-     */
-    private boolean hasEmptied(BitSet slots) {
-        return state.primaries.stream()
-                        .flatMap(primary -> primary.coverage.outdated().stream())
-                        .noneMatch(key -> slots.get(key.slot()))
-                && state.tables().stream()
-                        .noneMatch(table -> table.hasKey(key -> slots.get(KeyHash.slotOf(key.toByteArray()))));
-    }
-
-    /**
-     * A table can only be cleaned partition by partition. Deleting what a scan finds would leave the expired keys, and a
-     * later change would be applied to such a key.
+     * A table can only be cleaned partition by partition. The previous owner of a slot may delete its keys late, or without
+     * naming them. Deleting what a scan finds would leave the expired keys, and a later change would be applied to such a
+     * key.
      */
     private void widenToPartitions(BitSet slots) {
         for (int before = -1; before != slots.cardinality(); ) {
@@ -125,6 +108,7 @@ final class Snapshots {
         var slots = shard.slots().get(0, KeyHash.SLOTS);
         slots.and(empty);
         Invariant.check(!slots.intersects(state.coveredSlots()), "two primaries would cover a slot");
+        state.warnOfEffectsOn(shard.address(), RedisInfo.of(host, shard.address()));
         var link = ReplicationLink.withSnapshot(host, shard.address());
         try {
             var outdated = known == null ? List.<Coverage.Key>of() : catchUp(known, link);
@@ -134,10 +118,8 @@ final class Snapshots {
             }
             int database = read(shard, link, new Loader(slots, Set.copyOf(outdated), known == null));
             var primary = known == null ? state.addPrimary(link.replicationId(), link.offset()) : known;
-            primary.read = new Position(link.offset(), database, primary.read.changes());
-            primary.sent = primary.applied = primary.read;
             primary.coverage.loaded(slots);
-            primary.use(shard, link);
+            primary.use(shard, link, new Position(link.offset(), database, primary.read.changes(), 0));
         } catch (IOException | RuntimeException e) {
             link.close();
             throw e;

@@ -9,6 +9,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -27,10 +28,20 @@ public final class RealRedis implements AutoCloseable {
 
         /** @param options further arguments of the server */
         public RealRedis start(Path directory, String... options) throws IOException {
+            return new RealRedis(directory, List.of(program()), options);
+        }
+
+        /** @param config the lines of its configuration file */
+        public RealRedis startSentinel(Path directory, String... config) throws IOException {
+            var file = Files.write(directory.resolve("sentinel.conf"), List.of(config));
+            return new RealRedis(directory, List.of(program(), file.toString()), "--sentinel");
+        }
+
+        private String program() {
             String program = System.getenv(variable);
             Prerequisites.require(
                     program != null && Files.isExecutable(Path.of(program)), "the server that " + variable + " names");
-            return new RealRedis(directory, program, options);
+            return program;
         }
     }
 
@@ -39,7 +50,7 @@ public final class RealRedis implements AutoCloseable {
     private RespClient client;
 
     public RealRedis(Path directory) throws IOException {
-        this(directory, onPath());
+        this(directory, List.of(onPath()));
     }
 
     private static String onPath() {
@@ -50,11 +61,12 @@ public final class RealRedis implements AutoCloseable {
         return "redis-server";
     }
 
-    private RealRedis(Path directory, String program, String... options) throws IOException {
+    private RealRedis(Path directory, List<String> program, String... options) throws IOException {
         try (var socket = new ServerSocket(0)) {
             port = socket.getLocalPort();
         }
-        var command = new ProcessBuilder(program, "--bind", "127.0.0.1", "--port", "" + port, "--save", "");
+        var command = new ProcessBuilder(new ArrayList<>(program));
+        command.command().addAll(List.of("--bind", "127.0.0.1", "--port", "" + port, "--save", ""));
         command.command().addAll(List.of(options));
         command.environment().put("LC_ALL", "C");
         server = command.directory(directory.toFile())

@@ -211,6 +211,9 @@ class CurrentServersImportTest extends SingleNodeFixture {
         }
 
         @Override
+        public void verify(Set<Integer> databases) {}
+
+        @Override
         public void warn(String sentence) {
             assertThat(sentence).contains("will not reject FAILOVER");
         }

@@ -37,6 +37,7 @@ class ImportAdviceTest extends LiveImportFixture {
     }
 
     @Test
+    @Tag("nightly")
     void aKeyThatDoesNotFitIsSkippedOnRequestAndDetachListsIt() throws IOException {
         var server = start(Current.VALKEY, "");
         follow(server).close();
@@ -76,6 +77,7 @@ class ImportAdviceTest extends LiveImportFixture {
     }
 
     @Test
+    @Tag("nightly")
     void anImportWhoseHistoryIsLostStartsAgainAfterAFlush() throws IOException {
         follow(start(Current.VALKEY, "")).close();
         var restarted = start(Current.VALKEY, "");

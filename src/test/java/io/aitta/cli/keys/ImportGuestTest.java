@@ -1,31 +1,43 @@
 package io.aitta.cli.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.contentOf;
 
 import io.aitta.Await;
+import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RealRedis.Current;
 import java.io.IOException;
 import java.net.Socket;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** A real server behaves with an import attached as it does without, or the import says how it does not. */
 @Tag("slow")
 @Timeout(180)
 class ImportGuestTest extends LiveImportFixture {
-    @ParameterizedTest
-    @EnumSource
-    void waitAndFailoverRelyOnlyOnRealReplicas(Current kind) throws IOException {
+    @Test
+    void waitSentinelAndFailoverOfValkeyRelyOnlyOnRealReplicas() throws IOException {
+        waitSentinelAndFailoverRelyOnlyOnRealReplicas(Current.VALKEY);
+    }
+
+    @Test
+    @Tag("nightly")
+    void waitSentinelAndFailoverOfRedisRelyOnlyOnRealReplicas() throws IOException {
+        waitSentinelAndFailoverRelyOnlyOnRealReplicas(Current.REDIS_8);
+    }
+
+    private void waitSentinelAndFailoverRelyOnlyOnRealReplicas(Current kind) throws IOException {
         var primary = start(kind, "");
         try (var importer = follow(primary)) {
             assertThat(primary.client().call("WAIT", "1", "300")).isEqualTo(0L);
-            assertThat(info(primary)).as("what Sentinel reads").contains("ip=(aitta-import),");
+            var replica = startReplica(kind, primary);
+            assertThat(replicasThatSentinelFinds(kind, primary)).hasSize(1);
 
             // FAILOVER takes the first replica that has caught up, and the import has attached first.
-            var replica = startReplica(kind, primary);
             assertThat(primary.client().call("FAILOVER")).isEqualTo("OK");
             awaitChange(importer, replica);
             assertThat(importer.interrupt().err()).contains("has no replica, but will not reject FAILOVER");
@@ -36,11 +48,29 @@ class ImportGuestTest extends LiveImportFixture {
         }
     }
 
+    /** With resolve-hostnames, Sentinel also records a replica whose name it cannot resolve. */
+    private List<?> replicasThatSentinelFinds(Current kind, RealRedis primary) throws IOException {
+        String monitor = "sentinel monitor main 127.0.0.1 " + primary.address().getPort() + " 1";
+        try (var sentinel = kind.startSentinel(directory, monitor, "sentinel resolve-hostnames yes")) {
+            Supplier<List<?>> replicas = () -> (List<?>) sentinel.client().call("SENTINEL", "REPLICAS", "main");
+            Await.until("Sentinel has read INFO", LIMIT, () -> !replicas.get().isEmpty());
+            return replicas.get();
+        }
+    }
+
     @Test
-    void shutdownDoesNotWaitForTheImportWhichThenResumesFromTheNewPrimary() throws IOException {
+    void shutdownDoesNotWaitForTheImportWhichThenResumesFromAPrimaryThatLacksOnlyMessages() throws IOException {
         var primary = start(Current.VALKEY, "--shutdown-timeout 3600");
         var replica = startReplica(Current.VALKEY, primary);
         try (var importer = follow(primary)) {
+            // After SENTINEL FAILOVER, the old primary replicates Sentinel's messages for some more seconds.
+            Object mark = primary.client().call("GET", "mark");
+            importer.await("the replica has caught up", () -> mark.equals(replica.client().call("GET", "mark")));
+            replica.client().call("REPLICAOF", "NO", "ONE");
+            primary.client().call("PUBLISH", "hello", "x".repeat(10_000));
+            importer.await("the message is in the progress file", () -> Pattern.compile("idleBytes\":\\d{5}")
+                    .matcher(contentOf(progressFile().toFile()))
+                    .find());
             primary.client().send("SHUTDOWN", "NOSAVE");
             importer.await("the primary has exited", () -> {
                 try {
@@ -52,8 +82,10 @@ class ImportGuestTest extends LiveImportFixture {
             });
         }
         assertThat(errorOf(importing(primary, "--finish"))).contains("give its URL and '--progress-file ");
-        replica.client().call("REPLICAOF", "NO", "ONE");
         replica.client().call("SET", "last", "1");
+        var rebuilt = startReplica(Current.VALKEY, replica);
+        assertThat(errorOf(importing(rebuilt, "--finish")))
+                .contains("but its primary 127.0.0.1:" + replica.address().getPort(), "the URL of that primary");
         succeed(importing(replica, "--finish"));
         assertThat(ExactContent.of(table)).isEqualTo(ExactContent.of(replica.client()));
     }
@@ -62,8 +94,10 @@ class ImportGuestTest extends LiveImportFixture {
     void minReplicasToWriteIsNamedAndAnImportFromAReplicaDoesNotCount() throws IOException {
         var primary = start(Current.VALKEY, "--min-replicas-to-write 1 --min-replicas-max-lag 3600");
         var replica = startReplica(Current.VALKEY, primary);
-        try (var importer = follow(primary)) {
-            assertThat(importer.interrupt().err()).contains("one of its min-replicas-to-write", "the URL of a replica");
+        for (String options : List.of("--follow", "--follow --resume")) {
+            assertThat(follow(primary, primary, options).interrupt().err())
+                    .containsOnlyOnce("one of its min-replicas-to-write")
+                    .contains("the URL of a replica");
         }
         // The replica must have all that the table has.
         primary.client().call("SET", "replicated", "1");

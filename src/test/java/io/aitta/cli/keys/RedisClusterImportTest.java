@@ -23,8 +23,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /** Follows a real Redis Cluster into a table. */
 @Tag("slow")
@@ -105,10 +103,19 @@ class RedisClusterImportTest extends SingleNodeFixture {
         }
     }
 
+    @Test
+    void theImportFollowsSlotsThatMoveInValkey() throws IOException {
+        moveSlotsAndFlushAShard(Current.VALKEY);
+    }
+
+    @Test
+    @Tag("nightly")
+    void theImportFollowsSlotsThatMoveInRedis() throws IOException {
+        moveSlotsAndFlushAShard(Current.REDIS_8);
+    }
+
     /** The key b has slot 3300, the key c has slot 7365, and the key a has slot 15495. */
-    @ParameterizedTest
-    @EnumSource
-    void theImportFollowsSlotsThatMoveAndAShardThatIsFlushed(Current current) throws IOException {
+    private void moveSlotsAndFlushAShard(Current current) throws IOException {
         kind = current;
         startCluster("0 8000", "8001 16383", "", "");
         var first = nodes.get(0).client();

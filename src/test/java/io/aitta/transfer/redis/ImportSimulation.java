@@ -22,18 +22,18 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
  * One live import, from {@code --follow} to {@code --finish}, with the real {@link LiveImport} and the real commands of
  * a partition. Before each call to the outside, time passes, clients write, and a fault may strike. An operator does
  * what each error says. The rule: the operator gets to an exact copy, and is only told to start again if Redis has lost
- * something, or if two imports have met.
+ * something, if a client has written to the table, or if two imports have met.
  *
  * <p>Three races are left out, which only a compare-and-set in the partitions could decide: a request that is delayed
  * across a rollback of Redis, a delayed request of the second importer, and a second importer during {@code --finish}.
@@ -59,7 +59,8 @@ final class ImportSimulation {
         SHARD_REMOVED,
         DISK_FULL,
         SECOND_IMPORTER,
-        OLD_PROGRESS_FILE
+        OLD_PROGRESS_FILE,
+        FOREIGN_WRITE
     }
 
     /** Each hides from the import what one of its safeguards needs. */
@@ -68,10 +69,21 @@ final class ImportSimulation {
         OUTDATED_KEYS_ARE_NOT_SAVED,
         GENERATIONS_ARE_NOT_CHECKED,
         EXPIRED_KEYS_SURVIVE_A_RELOAD,
-        LEFTOVER_KEYS_ARE_NOT_LOOKED_FOR,
+        THE_SIDES_ARE_NOT_COMPARED,
         LOST_CHANGES_ARE_NOT_NOTICED,
         MOVING_SLOTS_ARE_NOT_NOTICED,
-        A_STALLED_LINK_COUNTS_AS_IDLE
+        A_STALLED_LINK_COUNTS_AS_IDLE;
+
+        /** The faults that expose this bug. Without the other faults, few seeds find it. */
+        List<Fault> triggers() {
+            return switch (this) {
+                case GENERATIONS_ARE_NOT_CHECKED -> List.of(Fault.SECOND_IMPORTER, Fault.OLD_PROGRESS_FILE);
+                case LOST_CHANGES_ARE_NOT_NOTICED -> List.of(Fault.ROLLBACK, Fault.OLD_PROGRESS_FILE);
+                case MOVING_SLOTS_ARE_NOT_NOTICED -> List.of(Fault.MIGRATION);
+                case A_STALLED_LINK_COUNTS_AS_IDLE -> List.of(Fault.STALLED_LINK);
+                default -> List.of();
+            };
+        }
     }
 
     private enum Command {
@@ -107,6 +119,9 @@ final class ImportSimulation {
     /** On average, one in this many steps has a fault. */
     private final int faultSteps;
 
+    /** About how long the migration of one key takes. */
+    private final int migrationMillis;
+
     private final long writersStopNanos;
     private final long faultsEndNanos;
 
@@ -121,8 +136,11 @@ final class ImportSimulation {
     private long diskFullUntilNanos;
     private long unavailableUntilNanos;
 
-    /** @param seen counts the faults and the advice */
-    ImportSimulation(long seed, Bug bug, Map<String, Integer> seen) {
+    /**
+     * @param onlyFaults the faults besides kills; empty to choose them at random
+     * @param seen counts the faults and the advice
+     */
+    ImportSimulation(long seed, Bug bug, List<Fault> onlyFaults, Map<String, Integer> seen) {
         random = new Random(new SplittableRandom(seed).nextLong());
         this.bug = bug;
         this.seen = seen;
@@ -132,10 +150,15 @@ final class ImportSimulation {
         Stream.of(Fault.values()).filter(fault -> random.nextBoolean()).forEach(faults::add);
         if (random.nextBoolean()) {
             // These often make the import start again, which would hide what it has got wrong before.
-            faults.removeAll(List.of(Fault.ROLLBACK, Fault.BACKLOG_LOST, Fault.FAILOVER));
+            faults.removeAll(List.of(Fault.ROLLBACK, Fault.BACKLOG_LOST, Fault.FAILOVER, Fault.FOREIGN_WRITE));
         }
         faults.addAll(List.of(Fault.KILL, Fault.MIGRATION));
+        if (!onlyFaults.isEmpty()) {
+            faults.retainAll(List.of(Fault.KILL));
+            faults.addAll(onlyFaults);
+        }
         faultSteps = 10 << random.nextInt(4);
+        migrationMillis = random.nextInt(4) == 0 ? 5_000 : 1_000;
         writersStopNanos = (2 + random.nextInt(20)) * SECOND;
         faultsEndNanos = writersStopNanos + random.nextInt(6) * SECOND;
         for (int i = random.nextInt(60); i > 0; i--) {
@@ -176,6 +199,7 @@ final class ImportSimulation {
             requireProgress();
         }
         assertThat(table.content()).isEqualTo(source.content());
+        assertThat(table.hasForeignKey()).as("the table has a foreign key").isFalse();
         assertThat(table.isFollowing()).isFalse();
         assertThat(file.content).isNull();
     }
@@ -251,8 +275,11 @@ final class ImportSimulation {
         if (areWritersActive() && random.nextInt(100) < 10 + millis) {
             source.write();
         }
-        if (source.isMigrating() && random.nextInt(1000) < 10 + millis) {
+        if (source.isMigrating() && random.nextInt(migrationMillis) < 10 + millis) {
             source.continueMigration();
+        }
+        if (random.nextInt(1000) < millis) {
+            source.anyShard().emit("PING");
         }
         if (random.nextInt(200) == 0) {
             source.anyShard().save();
@@ -281,7 +308,7 @@ final class ImportSimulation {
             case TABLE_UNAVAILABLE -> unavailableUntilNanos = source.nanos + random.nextInt(20) * SECOND / 1000;
             case SPLIT -> table.split(random.nextInt(KeyHash.SLOTS));
             case BROKEN_LINK -> shard.breakLinks();
-            case STALLED_LINK -> shard.feeds.forEach(feed -> feed.stalledUntilNanos = until);
+            case STALLED_LINK -> shard.stalledUntilNanos = Math.max(shard.stalledUntilNanos, until);
             case REDIS_UNREACHABLE -> {
                 shard.downUntilNanos = until;
                 shard.breakLinks();
@@ -314,6 +341,9 @@ final class ImportSimulation {
             source.rollBack(shard, random.nextBoolean());
         } else if (fault == Fault.FLUSH && areWritersActive()) {
             source.flush(shard);
+        } else if (fault == Fault.FOREIGN_WRITE && areWritersActive()) {
+            mayStartAgain = true;
+            table.writeForeignKey();
         } else if (fault == Fault.MIGRATION && mayReshard) {
             source.beginMigration();
         } else if (fault == Fault.SHARD_REMOVED && mayReshard && source.shards.size() > 1) {
@@ -376,21 +406,12 @@ final class ImportSimulation {
             if (fault == Fault.LOST_REQUEST || fault == Fault.LOST_REPLY) {
                 throw new IOException("Read timed out");
             }
-            String reply = source.query(server, command[0]);
+            String reply = source.query(server, command[0], bug == Bug.A_STALLED_LINK_COUNTS_AS_IDLE);
             return switch (bug) {
                 case LOST_CHANGES_ARE_NOT_NOTICED -> reply.replaceAll("second_repl_offset:-?", "second_repl_offset:99");
                 case MOVING_SLOTS_ARE_NOT_NOTICED -> reply.replaceAll(" \\[.*]", "");
-                case A_STALLED_LINK_COUNTS_AS_IDLE -> isStalled()
-                        ? reply.replaceAll("master_repl_offset:\\d+", "master_repl_offset:0")
-                        : reply;
                 default -> reply;
             };
-        }
-
-        private boolean isStalled() {
-            return source.shards.stream()
-                    .flatMap(shard -> shard.feeds.stream())
-                    .anyMatch(feed -> feed.stalledUntilNanos > source.nanos);
         }
 
         @Override
@@ -523,10 +544,9 @@ final class ImportSimulation {
         }
 
         @Override
-        public boolean hasKey(Predicate<ByteString> matches) {
+        public boolean hasKeys() {
             step(1);
-            return bug != Bug.LEFTOVER_KEYS_ARE_NOT_LOOKED_FOR
-                    && table.visibleKeys().stream().anyMatch(matches);
+            return !table.visibleKeys().isEmpty();
         }
 
         // ---- the command
@@ -559,6 +579,15 @@ final class ImportSimulation {
             step(0);
             if (stopsWithWriters && !areWritersActive() || isInSecondImporter && random.nextInt(50) == 0) {
                 work.stop();
+            }
+        }
+
+        /** Stands in for the {@link Comparison}, but finds only the foreign key, so that it hides no bug. */
+        @Override
+        public void verify(Set<Integer> databases) {
+            step(100);
+            if (table.hasForeignKey() && bug != Bug.THE_SIDES_ARE_NOT_COMPARED) {
+                throw new TransferFailure("a key differs; " + LiveImport.START_AGAIN);
             }
         }
 

@@ -3,32 +3,51 @@ package io.aitta.transfer.redis;
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.transfer.redis.ImportSimulation.Bug;
+import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@Tag("slow")
 @Tag("simulation")
 class ImportSimulationTest {
     @Test
     void anImportEndsWithAnExactCopyIfItsOperatorFollowsTheAdvice() {
         var seen = new TreeMap<String, Integer>();
-        Seeds.each(Tier.seeds("aitta.import.seeds", 50, 200), seed -> new ImportSimulation(seed, Bug.NONE, seen).run());
+        Seeds.each(
+                Tier.seeds("aitta.import.seeds", 50, 50, 2_000),
+                seed -> new ImportSimulation(seed, Bug.NONE, List.of(), seen).run());
         System.out.println(seen);
     }
 
     @ParameterizedTest
     @CsvSource({
-        "OUTDATED_KEYS_ARE_NOT_SAVED, 1",
-        "GENERATIONS_ARE_NOT_CHECKED, 91",
+        "OUTDATED_KEYS_ARE_NOT_SAVED, 2",
+        "GENERATIONS_ARE_NOT_CHECKED, 66",
         "EXPIRED_KEYS_SURVIVE_A_RELOAD, 1",
-        "LEFTOVER_KEYS_ARE_NOT_LOOKED_FOR, 1",
-        "LOST_CHANGES_ARE_NOT_NOTICED, 1",
-        "MOVING_SLOTS_ARE_NOT_NOTICED, 1",
-        "A_STALLED_LINK_COUNTS_AS_IDLE, 1"
+        "THE_SIDES_ARE_NOT_COMPARED, 16",
+        "LOST_CHANGES_ARE_NOT_NOTICED, 112",
+        "MOVING_SLOTS_ARE_NOT_NOTICED, 12",
+        "A_STALLED_LINK_COUNTS_AS_IDLE, 9"
     })
     void aPlantedBugIsFound(Bug bug, long knownSeed) {
-        Seeds.find(bug, knownSeed, Integer.getInteger("aitta.import.search", 1_000), seed -> new ImportSimulation(seed, bug, new TreeMap<>()).run());
+        Seeds.find(bug, knownSeed, 1_000, seed -> {
+            try {
+                new ImportSimulation(seed, bug, bug.triggers(), new TreeMap<>()).run();
+            } catch (AssertionError found) {
+                requirePassWithoutBug(seed, bug);
+                throw found;
+            }
+        });
+    }
+
+    private static void requirePassWithoutBug(long seed, Bug bug) {
+        try {
+            new ImportSimulation(seed, Bug.NONE, bug.triggers(), new TreeMap<>()).run();
+        } catch (AssertionError e) {
+            throw new IllegalStateException("the run also fails without the bug", e);
+        }
     }
 }

@@ -54,6 +54,12 @@ final class SimulatedSource {
         long backlogStart;
         long downUntilNanos;
 
+        /** Until then, no link delivers changes, not even a new one. */
+        long stalledUntilNanos;
+
+        /** The offset after which the stream has only PINGs, and has had no snapshot. */
+        int changedOffset;
+
         // What a replica or a file has, to which the shard can fall back.
         Map<String, Value> savedData = Map.of();
         int savedOffset;
@@ -63,6 +69,7 @@ final class SimulatedSource {
             Stream.of(words).forEach(word -> command.append("$" + word.length() + "\r\n" + word + "\r\n"));
             stream.append(command);
             feeds.forEach(feed -> feed.bytes.append(command));
+            changedOffset = words[0].equals("PING") ? changedOffset : stream.length();
         }
 
         void save() {
@@ -198,8 +205,11 @@ final class SimulatedSource {
 
     // ---- operators and faults
 
-    /** Promotes a replica that has all changes, or restarts the server from a file that has them. */
+    /** Promotes a replica that has all changes but not the last PINGs, or restarts the server from such a file. */
     void changeHistory(Shard shard, boolean isOtherNode) {
+        shard.stream.setLength(shard.changedOffset);
+        shard.savedOffset = Math.min(shard.savedOffset, shard.changedOffset);
+        shard.backlogStart = Math.min(shard.backlogStart, shard.changedOffset);
         shard.breakLinks();
         shard.previousId = shard.replicationId;
         shard.replicationId = "history" + ++lastId;
@@ -210,8 +220,7 @@ final class SimulatedSource {
     /** As {@link #changeHistory}, but the changes since the last {@link Shard#save} are lost. */
     void rollBack(Shard shard, boolean isOtherNode) {
         shard.data = new TreeMap<>(shard.savedData);
-        shard.stream.setLength(shard.savedOffset);
-        shard.backlogStart = Math.min(shard.backlogStart, shard.savedOffset);
+        shard.changedOffset = shard.savedOffset;
         changeHistory(shard, isOtherNode);
     }
 
@@ -232,10 +241,6 @@ final class SimulatedSource {
                 from.keysIn(slot).forEach(key -> restore(migration.to, key, from.data.get(key)));
                 from.slots.clear(slot);
                 to.slots.set(slot);
-                // The import relies on this: see Snapshots.hasEmptied.
-                if (from.keysIn(slot).stream().allMatch(key -> from.data.get(key).expires)) {
-                    continueMigration();
-                }
             } else {
                 from.emit("CLUSTER", "SETSLOT", "" + slot, "MIGRATING", "node" + to.port);
             }
@@ -293,21 +298,27 @@ final class SimulatedSource {
                 .orElseThrow(() -> new IOException("Connection refused"));
     }
 
-    String query(RedisAddress address, String command) throws IOException {
+    /** @param hidesUnread whether INFO leaves out of the offset what a stalled link has not delivered */
+    String query(RedisAddress address, String command, boolean hidesUnread) throws IOException {
         var asked = at(address);
-        return command.equals("INFO") ? info(asked) : nodes(asked);
+        return command.equals("INFO") ? info(asked, hidesUnread) : nodes(asked);
     }
 
-    private String info(Shard shard) {
+    private String info(Shard shard, boolean hidesUnread) {
+        int unread = shard.feeds.stream()
+                .filter(feed -> hidesUnread && feed.isPolled && shard.stalledUntilNanos > nanos)
+                .mapToInt(feed -> feed.bytes.length() - feed.position)
+                .max()
+                .orElse(0);
         return String.join(
                 "\r\n",
                 "role:master",
                 "cluster_enabled:" + (isCluster ? 1 : 0),
                 "master_replid:" + shard.replicationId,
                 "master_replid2:" + shard.previousId,
-                "master_repl_offset:" + shard.stream.length(),
+                "master_repl_offset:" + (shard.stream.length() - unread),
                 "second_repl_offset:" + shard.secondOffset,
-                "rdb_changes_since_last_save:" + shard.stream.length(),
+                "rdb_changes_since_last_save:" + shard.changedOffset,
                 "repl_backlog_size:1000000000",
                 shard.data.isEmpty() ? "" : "db0:keys=" + shard.data.size() + ",expires=0");
     }
@@ -336,13 +347,12 @@ final class SimulatedSource {
 
     /** A replica's connection. Each character is one byte. */
     final class Feed extends InputStream implements ImportHost.Feed {
-        long stalledUntilNanos;
-
         private final Shard shard;
         private final LongConsumer waits;
         private final StringBuilder bytes = new StringBuilder();
         private int position;
         private boolean isCut;
+        private boolean isPolled;
 
         Feed(Shard shard, LongConsumer waits) {
             this.shard = shard;
@@ -379,6 +389,7 @@ final class SimulatedSource {
 
         @Override
         public boolean await(long millis) {
+            isPolled = true;
             if (!isReadable() && millis > 0) {
                 waits.accept(millis);
             }
@@ -386,7 +397,7 @@ final class SimulatedSource {
         }
 
         private boolean isReadable() {
-            return isCut || position < bytes.length() && stalledUntilNanos <= nanos;
+            return isCut || position < bytes.length() && shard.stalledUntilNanos <= nanos;
         }
 
         @Override
@@ -407,6 +418,7 @@ final class SimulatedSource {
                 bytes.append(shard.stream, (int) next - 1, shard.stream.length());
             } else {
                 String file = snapshot();
+                shard.changedOffset = shard.stream.length();
                 bytes.append("+FULLRESYNC " + shard.replicationId + " " + shard.stream.length() + "\r\n");
                 bytes.append("\n$" + file.length() + "\r\n" + file);
             }

@@ -18,6 +18,7 @@ import java.util.TreeMap;
 /** A table whose partitions are in memory, and run the real commands. */
 final class SimulatedTable {
     private static final long NOW_MILLIS = 1_000;
+    private static final String FOREIGN_KEY = "foreign";
 
     private final boolean isSharded;
 
@@ -74,6 +75,15 @@ final class SimulatedTable {
         return outcome.getRedis();
     }
 
+    /** Writes a key that Redis does not have, as an application would that has switched over too early. */
+    void writeForeignKey() {
+        run(partitionOf(FOREIGN_KEY), "set", FOREIGN_KEY, "1");
+    }
+
+    boolean hasForeignKey() {
+        return visibleKeys().contains(ByteString.copyFromUtf8(FOREIGN_KEY));
+    }
+
     void flush() {
         partitions.values().forEach(partition -> run(partition, "flushall"));
     }
@@ -93,7 +103,7 @@ final class SimulatedTable {
                 .toList();
     }
 
-    /** All keys, read at a time at which none has expired. */
+    /** All keys that Redis may have, read at a time at which none has expired. */
     Map<String, Value> content() {
         var content = new TreeMap<String, Value>();
         for (String tag : SimulatedSource.TAGS) {

@@ -478,7 +478,7 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /** Passes on a few warnings a minute, because an outage would repeat them in each round and for each partition. */
-    private static final class Throttle implements Consumer<String> {
+    static final class Throttle implements Consumer<String> {
         private static final int PER_MINUTE = 5;
 
         private final Consumer<String> warnings;

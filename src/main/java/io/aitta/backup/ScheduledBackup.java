@@ -41,6 +41,11 @@ public final class ScheduledBackup {
         }
     }
 
+    @FunctionalInterface
+    private interface Step {
+        boolean run() throws IOException;
+    }
+
     /** The pause after a round without progress, as a multiple of the first pause of a full backup. */
     private static final int PAUSE_FACTOR = 5;
 
@@ -115,8 +120,9 @@ public final class ScheduledBackup {
             } catch (BackupException followed) {
                 return withoutLog("another process writes the log", lock != null);
             }
+            var warnings = new ContinuousBackup.Throttle(progress::warn);
             try (var ofLog = logLock.orElse(null);
-                    var shipper = new ChangeShipper(repository, source, options.scope(), tuning, progress::warn)) {
+                    var shipper = new ChangeShipper(repository, source, options.scope(), tuning, warnings)) {
                 return withLog(shipper, catalog, lock != null);
             }
         }
@@ -170,7 +176,7 @@ public final class ScheduledBackup {
             creator.checkStopped();
             long bytesBefore = shipper.bytesOfChanges();
             long behindBefore = shipper.entriesBehind();
-            boolean hasMore = ship(shipper, progressNanos);
+            boolean hasMore = retrying(shipper::ship);
             long shipped = shipper.bytesOfChanges() - bytesBefore;
             // The changes are written now, and read back later.
             progress.willVerify(2 * shipped);
@@ -184,20 +190,31 @@ public final class ScheduledBackup {
                 throw new BackupException("the changes of some tables could not be read for "
                         + timeout.retry().toSeconds() + " s; 'aitta check' tells why. The next backup continues here");
             }
-            creator.pause(hasMore ? 0 : PAUSE_FACTOR * timeout.firstPause().toMillis());
+            if (!hasMore) {
+                pause();
+            }
         }
     }
 
-    private boolean ship(ChangeShipper shipper, long progressNanos) throws IOException {
-        try {
-            return shipper.ship();
-        } catch (AittaException failure) {
-            if (!PartitionBackup.isRetryable(failure) || isOverdue(progressNanos)) {
-                throw failure;
+    /** Repeats a step that reads from the cluster, because a node may be lost or a primary may change. */
+    private boolean retrying(Step step) throws IOException {
+        long startNanos = source.nanoTime();
+        for (int retries = 0; ; retries++) {
+            try {
+                return step.run();
+            } catch (AittaException failure) {
+                if (!PartitionBackup.isRetryable(failure) || isOverdue(startNanos)) {
+                    throw failure;
+                } else if (retries == 0) {
+                    progress.warn("a request failed, and is retried: " + failure.messageWithReason());
+                }
+                pause();
             }
-            progress.warn("shipping changes failed, and is retried: " + failure.messageWithReason());
-            return false;
         }
+    }
+
+    private void pause() {
+        creator.pause(PAUSE_FACTOR * timeout.firstPause().toMillis());
     }
 
     private boolean isOverdue(long sinceNanos) {
@@ -231,7 +248,7 @@ public final class ScheduledBackup {
         try {
             if (base.log().isEmpty()
                     || !gaps.stream().allMatch(gap -> gap.precedes(base))
-                    || fullBackups.hasForked(base)) {
+                    || retrying(() -> fullBackups.hasForked(base))) {
                 progress.warn("this backup is a full one, because the log lacks changes since backup " + base.number());
                 return Optional.empty();
             }

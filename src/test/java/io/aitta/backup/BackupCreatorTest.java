@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -95,6 +96,22 @@ class BackupCreatorTest extends BackupFixture {
                         .problems())
                 .isEmpty();
         schedule(root);
+        restoresAsItIs();
+    }
+
+    @Test
+    void anIncrementalBackupOutlastsTheLossOfAPrimary() throws IOException {
+        schedule(root);
+        put("t", "key-1", "again");
+        // The first read of changes fails, and so does the first comparison with the full backup.
+        var failed = ConcurrentHashMap.<Boolean>newKeySet();
+        source.beforeRead = request -> {
+            if (request.getPartition() == 0 && failed.add(request.getMaxBytes() == 1)) {
+                throw new AittaException.Unavailable(ErrorReason.NO_PRIMARY, "n1 is gone");
+            }
+        };
+        assertThat(schedule(root).holdsAllData()).isFalse();
+        assertThat(failed).hasSize(2);
         restoresAsItIs();
     }
 

@@ -539,6 +539,9 @@ class ContinuousBackupTest extends BackupFixture {
         try {
             Await.until("the first full backup", () -> !backups.isEmpty() || running.isDone());
             shell.runLine("backup create " + root + " --follow").fails(3, "wait for its end\n");
+            var beside = shell.runLine("backup create " + root + " -t t");
+            assertThat(beside.err()).contains("a full one, because another process writes the log");
+            assertThat(beside.out()).startsWith("backup 2 of 1 table: 20 keys");
             fault = Fault.OUTAGE;
             put("t", "key-1", "during the outage");
             long written = pointInTime();

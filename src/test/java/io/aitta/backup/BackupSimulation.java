@@ -111,7 +111,7 @@ final class BackupSimulation implements AutoCloseable {
         this.bug = bug;
         this.world = new BackupWorld(temporary);
         this.rollsBack = random.nextInt(3) > 0;
-        this.isScheduled = seed % 2 == 0;
+        this.isScheduled = seed % 2 == 0 && bug != Bug.BATCHES_ARE_NOT_CHAINED;
         this.keep = isScheduled && random.nextBoolean() ? OptionalInt.of(1 + random.nextInt(4)) : OptionalInt.empty();
         world.storage.overwrites = random.nextBoolean();
         world.retention = Optional.of(RETENTION).filter(limit -> !isScheduled && random.nextBoolean());
@@ -137,6 +137,14 @@ final class BackupSimulation implements AutoCloseable {
     }
 
     void run() throws IOException {
+        try {
+            simulate();
+        } catch (BackupException failure) {
+            throw new AssertionError("a command has failed although it had to succeed: " + failure, failure);
+        }
+    }
+
+    private void simulate() throws IOException {
         write(8);
         settle();
         for (int i = 0; i < ACTIONS; i++) {
@@ -448,7 +456,7 @@ final class BackupSimulation implements AutoCloseable {
     }
 
     /** A second process starts, and its first upload is so slow that the first process ships meanwhile. */
-    private void race() {
+    private void race() throws IOException {
         say("two processes race");
         second.close();
         second = world.start();
@@ -463,6 +471,7 @@ final class BackupSimulation implements AutoCloseable {
         };
         tolerating(isScheduled ? this::schedule : () -> world.ship(second));
         world.storage.step = request -> {};
+        checkNewest();
     }
 
     private void runSecond() {
@@ -528,6 +537,8 @@ final class BackupSimulation implements AutoCloseable {
         var intact = new TreeMap<>(world.storage.files);
         if (bug == Bug.BATCHES_ARE_NOT_CHAINED) {
             world.storage.files.subMap("log/", "log0").replaceAll((name, content) -> OldLogs.unchained(content));
+            // These name the checksums of batches, which have changed.
+            world.storage.files.keySet().removeIf(name -> name.endsWith(".increment.json"));
         }
         try {
             return world.restore(until);

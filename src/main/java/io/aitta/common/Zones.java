@@ -7,6 +7,9 @@ import java.util.Collection;
  * {@code east.b} are in the region {@code east}. A zone without a dot is a region by itself.
  */
 public final class Zones {
+    /** The zone of a node that was given none. */
+    public static final String DEFAULT = "default";
+
     private Zones() {}
 
     public static String regionOf(String zone) {

@@ -151,7 +151,7 @@ final class ForcedRecovery {
         var cached = file.cachedTopology();
         requireUsable(cached, storage);
         Topology last = cached.orElseThrow();
-        var ends = storage.stoppedReplicas().ends(id -> initialSlotsOf(id, last));
+        var ends = ends(storage, last);
         ForcedTopology forced;
         try {
             forced = ForcedTopology.of(
@@ -166,6 +166,11 @@ final class ForcedRecovery {
         file.cacheTopology(forced.topology());
         report.forEach(LOG::warn);
         complete(forced.topology(), storage);
+    }
+
+    /** The ends of the node's logs, except that of {@code _meta}. No replica may be running. Blocks. */
+    static Map<PartitionId, ReplicaEnd> ends(NodeStorage storage, Topology topology) {
+        return storage.stoppedReplicas().ends(id -> initialSlotsOf(id, topology));
     }
 
     /**

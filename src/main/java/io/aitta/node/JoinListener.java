@@ -18,6 +18,7 @@ import java.util.function.Consumer;
  * @param ownHost the host name under which other nodes reach this node
  * @param forcing present if the node is to force a new cluster
  * @param onWaiting gets the reason why the node has not joined yet
+ * @param onFence gets the reason why the node is fenced; empty when the fence is lifted
  */
 record JoinListener(
         String ownHost,
@@ -26,11 +27,17 @@ record JoinListener(
         Optional<ForcedRecovery> forcing,
         FailoverAgent failover,
         BooleanSupplier nodeHasData,
-        Consumer<String> onWaiting)
+        Consumer<String> onWaiting,
+        Consumer<Optional<String>> onFence)
         implements ClusterJoiner.Listener {
     @Override
     public void waits(String why) {
         onWaiting.accept(why);
+    }
+
+    @Override
+    public void setFence(Optional<String> why) {
+        onFence.accept(why);
     }
 
     @Override

@@ -34,6 +34,7 @@ import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Downing;
 import io.aitta.orchestrator.FailoverAgent;
+import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.Inviter;
 import io.aitta.orchestrator.Orchestrator;
 import io.aitta.orchestrator.OrchestratorClient;
@@ -155,6 +156,8 @@ final class Node implements AutoCloseable {
 
     private ActorSystem<Void> system;
     private volatile String joinProblem = "it is starting";
+    /** Why the node's replicas are fenced; empty if they are not. */
+    private volatile Optional<String> fenceProblem = Optional.empty();
 
     private final LocalReplicas replicas = new LocalReplicas();
     /** Completed late in the startup. Replicas and the admin API are started before, and chain their calls to it. */
@@ -247,9 +250,11 @@ final class Node implements AutoCloseable {
         measureHeap(sections.replica(), storage, cluster.peers(), routing.pubSub(), services.admission());
         var failover = new RegionFailover(
                 view::current,
-                routing.calls(),
-                node -> monitor.linkedProcess(node).isPresent(),
-                cluster.addresses().forgotten());
+                new FailoverCalls(
+                        routing.calls(),
+                        node -> monitor.linkedProcess(node).isPresent(),
+                        () -> Cluster.get(system).selfMember().status() == MemberStatus.up(),
+                        cluster.addresses().forgotten()));
         var servers = openPorts(security, routing, services, failover);
         ports = servers.ports(cluster.port(), cluster.peers().port());
         registerProbes(sections.health(), storage.journal(), disk);
@@ -524,7 +529,9 @@ final class Node implements AutoCloseable {
         var probes = new NodeProbes(() -> state(cluster, journal, disk), healthSettings);
         health.startedUnless(probes::startupProblem);
         Supplier<Optional<String>> readiness = () -> {
-            var problem = probes.readinessProblem()
+            var problem = fenceProblem
+                    .filter(why -> holdsVoters())
+                    .or(probes::readinessProblem)
                     .or(this::releaseProblem)
                     .or(rejoin::missingReplica)
                     .or(incomingCalls::readinessProblem);
@@ -538,6 +545,11 @@ final class Node implements AutoCloseable {
         var startupLog = new StartupLog(() -> lifecycle.isStopping() ? Optional.empty() : readiness.get());
         system.scheduler()
                 .scheduleWithFixedDelay(StartupLog.TICK, StartupLog.TICK, startupLog::tick, system.executionContext());
+    }
+
+    /** A node that has only learners does all its work while it is fenced: it serves eventual reads. */
+    private boolean holdsVoters() {
+        return placements.heldBy(self).stream().anyMatch(partition -> !placements.isLearner(self, partition));
     }
 
     /**
@@ -558,7 +570,7 @@ final class Node implements AutoCloseable {
                 view::current,
                 file,
                 new RunningReplicas(replicas, storage.store()),
-                () -> Cluster.get(system).selfMember().status() == MemberStatus.up(),
+                topology -> ForcedRecovery.ends(storage, topology),
                 () -> afterFailoverPause(this::restartForFailover));
         spawn(agent.behavior(), FailoverAgent.NAME);
         return agent;
@@ -589,7 +601,8 @@ final class Node implements AutoCloseable {
                 forcing,
                 failover,
                 () -> hadData || placements.isRegistered(self),
-                why -> joinProblem = why);
+                why -> joinProblem = why,
+                this::setFence);
         spawn(
                 ClusterJoiner.create(
                         self,
@@ -603,9 +616,18 @@ final class Node implements AutoCloseable {
                                 waitsForOtherRegions),
                         cluster.file().knownCluster(),
                         view,
-                        this::isRemoved,
+                        () -> isRemoved() || failover.hasAdopted(),
                         listener),
                 ClusterJoiner.NAME);
+    }
+
+    private void setFence(Optional<String> why) {
+        fenceProblem = why;
+        if (why.isPresent()) {
+            replicas.fence();
+        } else {
+            replicas.liftFence(self);
+        }
     }
 
     private boolean isRemoved() {

@@ -62,7 +62,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             int clusterVersion,
             int maxVersion,
             boolean hasData,
-            List<String> formerClusters)
+            List<String> formerClusters,
+            boolean abstains)
             implements Message, CborMessage {
         static Greeting of(JoinerGreeting greeting) {
             return new Greeting(
@@ -72,12 +73,20 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                     greeting.clusterVersion(),
                     greeting.maxVersion(),
                     greeting.hasData(),
-                    greeting.formerClusters());
+                    greeting.formerClusters(),
+                    greeting.abstains());
         }
 
         JoinerGreeting content() {
             return new JoinerGreeting(
-                    announcement, request, replicationPort, clusterVersion, maxVersion, hasData, formerClusters);
+                    announcement,
+                    request,
+                    replicationPort,
+                    clusterVersion,
+                    maxVersion,
+                    hasData,
+                    formerClusters,
+                    abstains);
         }
     }
 
@@ -114,6 +123,9 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     public interface Listener {
         /** The node has not joined a cluster yet, for the given reason. */
         void waits(String why);
+
+        /** See {@link JoinerAction.SetFence}. */
+        void setFence(Optional<String> why);
 
         /** A member of the node's own cluster has responded, and has its replication port at this address. */
         void found(NodeId member, String host, int replicationPort);
@@ -155,7 +167,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
     /**
      * @param known the cluster that the node remembers
-     * @param isRemoved whether the other nodes have removed this one, which Pekko does not tell it
+     * @param isRemoved see {@link Situation#isRemoved}
      */
     public static Behavior<Message> create(
             NodeId node,
@@ -296,6 +308,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
             probe(probe.address());
         } else if (action instanceof JoinerAction.ReportWait wait) {
             listener.waits(wait.why());
+        } else if (action instanceof JoinerAction.SetFence fence) {
+            listener.setFence(fence.why());
         } else if (action instanceof JoinerAction.ReportConflict conflict) {
             log().error(conflict.message());
         } else if (action instanceof JoinerAction.Introduce introduce) {

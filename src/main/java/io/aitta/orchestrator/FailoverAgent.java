@@ -10,11 +10,16 @@ import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.membership.Succession;
 import java.util.List;
-import java.util.function.BooleanSupplier;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,16 +50,35 @@ public final class FailoverAgent {
      */
     record GetHoldings(long knownEpoch, int skip, ActorRef<Holdings> replyTo) implements Message, CborMessage {}
 
-    record Held(PartitionId partition, ReplicaEnd end) {}
+    public record Held(PartitionId partition, ReplicaEnd end) {}
 
     /**
      * @param replicas in the order of their ids; if there are {@link #PAGE}, more may follow
-     * @param isStarting whether the node is still joining or replaying binlogs; it then reports no replicas
+     * @param isStarting whether the node cannot tell yet where its logs end; it then reports no replicas
      * @param topology the encoded topology of the node, if it is newer than the requester's; otherwise empty
      * @param successorId see {@link Adopted}
+     * @param isPassive whether the node's replicas do not vote, because they have not started or are fenced
+     * @param directory null from release 0.2.0, which reports replicas only as a member of the requester's cluster
      */
-    record Holdings(boolean isStarting, List<Held> replicas, ByteString topology, String successorId)
-            implements CborMessage {}
+    public record Holdings(
+            boolean isStarting,
+            List<Held> replicas,
+            ByteString topology,
+            String successorId,
+            boolean isPassive,
+            @Nullable Directory directory)
+            implements CborMessage {
+        Holdings with(List<Held> others) {
+            return new Holdings(isStarting, others, topology, successorId, isPassive, directory);
+        }
+    }
+
+    /**
+     * The data directory of the responding process, which need not be the one that the requester expects at that address.
+     *
+     * @param clusterId empty if the directory belongs to no cluster
+     */
+    public record Directory(String incarnation, String clusterId) {}
 
     /** @param topology the encoded topology of the cluster that replaces the receiver's */
     record Adopt(ByteString topology, ActorRef<Adopted> replyTo) implements Message, CborMessage {}
@@ -70,13 +94,18 @@ public final class FailoverAgent {
     private final Supplier<Topology> topology;
     private final ClusterFile file;
     private final RunningReplicas replicas;
-    private final BooleanSupplier hasJoined;
+    private final Function<Topology, Map<PartitionId, ReplicaEnd>> stoppedEnds;
     private final Runnable restart;
     private volatile String successorId = "";
 
+    /** The last result of {@link #stoppedEnds}, and the topology for which it was read. Used only by the actor. */
+    private Map<PartitionId, ReplicaEnd> read = Map.of();
+
+    private Topology readFor = Topology.EMPTY;
+
     /**
      * @param incarnation the id of this node's data directory
-     * @param hasJoined whether the node is a full member. Until then, it does not know which other nodes are running
+     * @param stoppedEnds reads the ends of the logs from the disk, while no replica runs; blocks
      * @param restart restarts the node, but leaves it time to send its responses; must not block
      */
     public FailoverAgent(
@@ -85,14 +114,14 @@ public final class FailoverAgent {
             Supplier<Topology> topology,
             ClusterFile file,
             RunningReplicas replicas,
-            BooleanSupplier hasJoined,
+            Function<Topology, Map<PartitionId, ReplicaEnd>> stoppedEnds,
             Runnable restart) {
         this.self = self;
         this.incarnation = incarnation;
         this.topology = topology;
         this.file = file;
         this.replicas = replicas;
-        this.hasJoined = hasJoined;
+        this.stoppedEnds = stoppedEnds;
         this.restart = restart;
     }
 
@@ -109,22 +138,55 @@ public final class FailoverAgent {
     }
 
     private void report(GetHoldings get) {
-        if (!hasJoined.getAsBoolean() || replicas.areStarting() || !successorId.isEmpty()) {
-            get.replyTo().tell(new Holdings(successorId.isEmpty(), List.of(), ByteString.EMPTY, successorId));
-            return;
-        }
         Topology known = topology.get();
         ByteString newer = known.epoch().value() > get.knownEpoch()
                 ? ByteString.copyFrom(TopologyCodec.encode(known))
                 : ByteString.EMPTY;
-        replicas.ends().thenAccept(ends -> {
-            var held = ends.entrySet().stream()
+        var local = replicas.replicas();
+        boolean isPassive = !hasStartedReplicas() || local.isFenced() || local.isSuspended();
+        var directory = new Directory(incarnation, known.clusterId());
+        ends(known).thenAccept(ends -> {
+            var held = ends.orElse(Map.of()).entrySet().stream()
                     .skip(get.skip())
                     .limit(PAGE)
                     .map(end -> new Held(end.getKey(), end.getValue()))
                     .toList();
-            get.replyTo().tell(new Holdings(false, held, newer, ""));
+            get.replyTo().tell(new Holdings(ends.isEmpty(), held, newer, successorId, isPassive, directory));
         });
+    }
+
+    /** Empty while the replicas are starting. */
+    private CompletionStage<Optional<Map<PartitionId, ReplicaEnd>>> ends(Topology known) {
+        if (!hasStartedReplicas()) {
+            return CompletableFuture.completedFuture(readFromDisk(known));
+        }
+        return replicas.areStarting() || !successorId.isEmpty()
+                ? CompletableFuture.completedFuture(Optional.empty())
+                : replicas.ends().thenApply(Optional::of);
+    }
+
+    /** No replica starts before the node has joined, which it may be unable to do while a region is lost. */
+    private Optional<Map<PartitionId, ReplicaEnd>> readFromDisk(Topology known) {
+        try {
+            // The result is kept for the next page, and for a repeated request if reading has taken too long.
+            if (!known.equals(readFor)) {
+                read = stoppedEnds.apply(known);
+                readFor = known;
+            }
+        } catch (RuntimeException failure) {
+            LOG.warn("Failover: the binlogs cannot be read now", failure);
+            return Optional.empty();
+        }
+        return hasStartedReplicas() ? Optional.empty() : Optional.of(read);
+    }
+
+    private boolean hasStartedReplicas() {
+        return replicas.replicas().changes() > 0;
+    }
+
+    /** Whether the node has durably moved to a new cluster, into which it is about to restart. */
+    public boolean hasAdopted() {
+        return !successorId.isEmpty();
     }
 
     /**

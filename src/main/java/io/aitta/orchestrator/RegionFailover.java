@@ -1,29 +1,24 @@
 package io.aitta.orchestrator;
 
-import static java.util.Objects.requireNonNull;
-
-import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.FailoverAgent.Adopt;
-import io.aitta.orchestrator.FailoverAgent.Adopted;
-import io.aitta.orchestrator.FailoverAgent.GetHoldings;
+import io.aitta.orchestrator.FailoverAgent.Directory;
 import io.aitta.orchestrator.FailoverAgent.Held;
 import io.aitta.orchestrator.FailoverAgent.Holdings;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FailOverResponse;
+import io.aitta.topology.Epoch;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Regions;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.rules.FailoverRules;
 import io.aitta.topology.rules.ForcedTopology;
-import io.aitta.topology.rules.RegionRules;
-import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -32,10 +27,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -45,25 +39,45 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a new cluster from the nodes that this node reaches, after the majority of {@code _meta} is lost. It runs on the node
- * that gets the request, because there is no orchestrator then. Thread-safe.
+ * Makes a new cluster from the nodes that respond to this node. It keeps the first promise of {@link Regions}: whenever a
+ * region has a replica of every partition, one command makes everything writable there. So it relies on nothing that the
+ * loss of other nodes can take away: not on the orchestrator, not on a quorum, and not on the membership of Pekko
+ * Cluster. It runs on the node that gets the request. Thread-safe.
  *
  * <pre>
- *   ask each survivor for its replicas --> {@link ForcedTopology} --> the first survivor stores it --> all others do --> restart
+ *   ask each node for its replicas --> {@link ForcedTopology} --> the first survivor stores it --> all others do --> restart
  * </pre>
  *
- * Of two concurrent requests only one succeeds, because both go first to the survivor with the lowest id, which adopts
- * only one new cluster. A survivor that misses the message learns of the new cluster from its nodes
- * ({@code Succession}). From the restart on, everything proceeds as after {@code --force-new-cluster}: the
- * orchestrator recovers the partitions, and the new cluster id fences the lost nodes.
- *
- * @param isLinked whether the replication connections to a node work, even if the node is not a member of the cluster
- * @param forgotten addresses that must not be contacted; see {@link RememberedAddresses#forgotten}
+ * Of two concurrent requests only one succeeds, because both go first to the same survivor, which adopts only one new
+ * cluster. A survivor that misses the message learns of the new cluster from its nodes ({@code Succession}). From the
+ * restart on, everything proceeds as after {@code --force-new-cluster}: the orchestrator recovers the partitions, and
+ * the new cluster id fences the lost nodes.
  */
-public record RegionFailover(
-        Supplier<Topology> topology, NodeRpcClient calls, Predicate<NodeId> isLinked, Set<String> forgotten) {
+public record RegionFailover(Supplier<Topology> topology, Environment environment) {
     private static final Logger LOG = LoggerFactory.getLogger(RegionFailover.class);
-    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+    /** The network, the clocks and the randomness, which a simulator replaces. No returned stage may fail. */
+    public interface Environment {
+        /** Whether the node is known to be running, even if it is not a member of the cluster. */
+        boolean isRunning(NodeId node);
+
+        /** See {@link RememberedAddresses#forgotten}. */
+        boolean mayContact(String clusterEndpoint);
+
+        /** All replicas of a node; empty if it does not respond. */
+        CompletionStage<Optional<Holdings>> holdingsOf(NodeInfo node, Epoch known);
+
+        /** Calls {@link FailoverAgent#adopt}. The result is the node's successor id; empty if it does not respond. */
+        CompletionStage<Optional<String>> adopt(NodeInfo node, Topology successor);
+
+        /** The time since this node's last start, which may have been a restart within its process. */
+        long uptimeMillis();
+
+        /** Unix time. */
+        long nowMillis();
+
+        String newClusterId();
+    }
 
     public sealed interface Outcome {
         /** The dry run is complete, or the failover has begun. */
@@ -79,41 +93,50 @@ public record RegionFailover(
     /** Runs a failover, or its dry run. The returned stage never fails: errors are outcomes. */
     public CompletionStage<Outcome> run(FailOverRequest request) {
         Topology known = topology.get();
-        Set<NodeId> survivors = nodes(known, node -> calls.isReachable(node.id()) && !node.hasLostDisk());
-        Optional<Outcome> early = RegionRules.invalidField(request)
+        return FailoverRules.invalidField(request)
                 .<Outcome>map(Outcome.Rejected::new)
                 .or(() -> forAnotherCluster(request, known))
-                .or(() -> obstacle(request, known, survivors));
-        if (early.isPresent()) {
-            return CompletableFuture.completedFuture(early.get());
-        }
-        // A running node that waits to join cannot report, so it prevents the failover instead of being left out.
-        Set<NodeId> running =
-                nodes(known, node -> survivors.contains(node.id()) || isLinked.test(node.id()) && !node.hasLostDisk());
-        return fromAll(running, node -> holdingsOf(node, known.epoch().value(), List.of()))
-                .thenCompose(holdings -> decide(request, known, running, holdings));
+                .map(RegionFailover::completed)
+                .orElseGet(() -> survey(request, known));
     }
 
-    /**
-     * Fetches the list of a node's replicas, page by page. The result is empty if the node does not respond.
-     *
-     * @param epoch the epoch of this node's topology
-     * @param before the replicas of the earlier pages
-     */
-    private CompletionStage<Optional<Holdings>> holdingsOf(NodeId node, long epoch, List<Held> before) {
-        return calls.<Holdings>ask(
-                        node, FailoverAgent.NAME, TIMEOUT, replyTo -> new GetHoldings(epoch, before.size(), replyTo))
-                .thenCompose(response -> {
-                    Optional<Holdings> all = response.map(page -> new Holdings(
-                            page.isStarting(),
-                            Stream.concat(before.stream(), page.replicas().stream())
-                                    .toList(),
-                            page.topology(),
-                            page.successorId()));
-                    return response.isPresent() && response.get().replicas().size() == FailoverAgent.PAGE
-                            ? holdingsOf(node, epoch, all.get().replicas())
-                            : CompletableFuture.completedFuture(all);
+    private CompletionStage<Outcome> survey(FailOverRequest request, Topology known) {
+        List<NodeInfo> asked = known.nodes().stream().filter(NodeInfo::hasAddress).toList();
+        return fromAll(asked, node -> environment.holdingsOf(node, known.epoch()))
+                .thenCompose(holdings -> {
+                    List<Topology> newer = holdings.values().stream()
+                            .filter(ofNode -> !ofNode.topology().isEmpty())
+                            .map(ofNode ->
+                                    TopologyCodec.decode(ofNode.topology().toByteArray()))
+                            .toList();
+                    Topology last = newer.stream()
+                            .filter(other -> other.clusterId().equals(known.clusterId()))
+                            .max(Comparator.comparing(Topology::epoch))
+                            .orElse(known);
+                    boolean hasAskedAll =
+                            List.copyOf(last.nodes()).equals(List.copyOf(known.nodes()));
+                    return successorAmong(holdings.values(), newer, known)
+                            .map(successor -> completed(begunEarlier(known.clusterId(), successor)))
+                            .orElseGet(() -> hasAskedAll ? decide(request, last, holdings) : survey(request, last));
                 });
+    }
+
+    /** The id of a cluster that has replaced the known one, and to which a responding node has moved or is moving. */
+    private static Optional<String> successorAmong(Collection<Holdings> all, List<Topology> newer, Topology known) {
+        return Stream.concat(
+                        all.stream()
+                                .filter(ofNode -> clusterOf(ofNode, known).equals(known.clusterId()))
+                                .map(Holdings::successorId),
+                        newer.stream()
+                                .filter(other -> other.formerClusterIds().contains(known.clusterId()))
+                                .map(Topology::clusterId))
+                .filter(id -> !id.isEmpty())
+                .findFirst();
+    }
+
+    private static String clusterOf(Holdings holdings, Topology known) {
+        Directory directory = holdings.directory();
+        return directory == null ? known.clusterId() : directory.clusterId();
     }
 
     private static Set<NodeId> nodes(Topology topology, Predicate<NodeInfo> condition) {
@@ -137,72 +160,67 @@ public record RegionFailover(
                                         + ", not to the one in cluster_id"));
     }
 
-    private Optional<Outcome> obstacle(FailOverRequest request, Topology known, Set<NodeId> survivors) {
-        Set<NodeId> connected = nodes(
-                known, node -> survivors.contains(node.id()) || calls.health().isConnected(node.id()));
-        return RegionRules.obstacleToFailover(known, request.getRegion(), survivors, connected)
-                .map(Outcome.Rejected::new);
+    private CompletionStage<Outcome> decide(FailOverRequest request, Topology last, Map<NodeId, Holdings> holdings) {
+        var ends = new TreeMap<NodeId, Map<PartitionId, ReplicaEnd>>();
+        var voting = new TreeSet<NodeId>();
+        for (NodeInfo node : last.nodes()) {
+            Holdings held = holdings.get(node.id());
+            if (held == null ? !environment.isRunning(node.id()) || node.hasLostDisk() : isStranger(held, node, last)) {
+                continue;
+            }
+            // A running node prevents the failover instead of being left out with its data. A node of a former cluster
+            // has missed the last failover, and is about to follow it.
+            if (held == null || held.isStarting() || !clusterOf(held, last).equals(last.clusterId())) {
+                return completed(rejected(
+                        ErrorReason.NODE_NOT_UP,
+                        "node " + node.id() + " is running, but has not reported its replicas; its /ready says why."
+                                + " Try again, or stop it to continue without its data"));
+            }
+            ends.put(
+                    node.id(),
+                    held.replicas().stream()
+                            .collect(Collectors.toMap(Held::partition, Held::end, (earlier, later) -> later)));
+            if (!held.isPassive()) {
+                voting.add(node.id());
+            }
+        }
+        Set<String> contacts = last.nodes().stream()
+                .map(node -> node.message().getClusterEndpoint())
+                .filter(environment::mayContact)
+                .collect(Collectors.toSet());
+        var survivors = new ForcedTopology.Survivors(last, ends, contacts);
+        return FailoverRules.obstacle(survivors, request.getRegion(), voting, environment.uptimeMillis())
+                .map(rejection -> completed(new Outcome.Rejected(rejection)))
+                .orElseGet(() -> force(request, survivors));
     }
 
-    private CompletionStage<Outcome> decide(
-            FailOverRequest request, Topology known, Set<NodeId> asked, Map<NodeId, Holdings> holdings) {
-        Topology last = holdings.values().stream()
-                .filter(ofNode -> !ofNode.topology().isEmpty())
-                .map(ofNode -> TopologyCodec.decode(ofNode.topology().toByteArray()))
-                .max(Comparator.comparing(Topology::epoch))
-                .orElse(known);
-        Set<NodeId> survivors = nodes(last, node -> asked.contains(node.id()));
-        Optional<Outcome> early = holdings.values().stream()
-                .filter(ofNode -> !ofNode.successorId().isEmpty())
-                .findFirst()
-                .map(moving -> begunEarlier(known.clusterId(), moving.successorId()))
-                .or(() -> notReady(asked, holdings))
-                .or(() -> obstacle(request, last, survivors));
-        if (early.isPresent()) {
-            return CompletableFuture.completedFuture(early.get());
+    /** Whether the responding process has another data directory than the node, or one of an unrelated cluster. */
+    private static boolean isStranger(Holdings held, NodeInfo node, Topology last) {
+        Directory directory = held.directory();
+        if (directory == null) {
+            return node.hasLostDisk();
         }
+        boolean isRelated = directory.clusterId().equals(last.clusterId())
+                || last.formerClusterIds().contains(directory.clusterId());
+        return !isRelated || !directory.incarnation().equals(node.incarnation()) || last.isRemoved(node.incarnation());
+    }
+
+    private CompletionStage<Outcome> force(FailOverRequest request, ForcedTopology.Survivors survivors) {
+        Set<NodeId> nodes = survivors.ends().keySet();
         ForcedTopology forced;
         try {
             forced = ForcedTopology.inRegion(
-                    request.getRegion(),
-                    survivors(last, survivors, holdings),
-                    UUID.randomUUID().toString(),
-                    System.currentTimeMillis());
+                    request.getRegion(), survivors, environment.newClusterId(), environment.nowMillis());
         } catch (IllegalArgumentException contradiction) {
-            return CompletableFuture.completedFuture(rejected(
+            return completed(rejected(
                     ErrorReason.NODE_NOT_UP,
-                    "no cluster can be made from " + survivors + ", because " + contradiction.getMessage()
+                    "no cluster can be made from " + nodes + ", because " + contradiction.getMessage()
                             + "; stop one of these nodes and try again, or restore a backup"));
         }
-        FailOverResponse report = report(last, survivors, forced);
+        FailOverResponse report = report(survivors.last(), nodes, forced);
         return request.getDryRun()
-                ? CompletableFuture.completedFuture(new Outcome.Done(report))
-                : begin(List.copyOf(survivors), forced.topology(), report);
-    }
-
-    private static Optional<Outcome> notReady(Set<NodeId> asked, Map<NodeId, Holdings> holdings) {
-        return asked.stream()
-                .filter(node ->
-                        !holdings.containsKey(node) || holdings.get(node).isStarting())
-                .findFirst()
-                .map(node -> rejected(
-                        ErrorReason.NODE_NOT_UP,
-                        "node " + node + " is running, but has not reported its replicas; its /ready says why. Try"
-                                + " again, or stop it to continue without its data. If it cannot join the others, stop"
-                                + " all surviving nodes, and then start them together"));
-    }
-
-    private ForcedTopology.Survivors survivors(Topology last, Set<NodeId> survivors, Map<NodeId, Holdings> holdings) {
-        var ends = new TreeMap<NodeId, Map<PartitionId, ReplicaEnd>>();
-        survivors.forEach(node -> ends.put(
-                node,
-                requireNonNull(holdings.get(node)).replicas().stream()
-                        .collect(Collectors.toMap(Held::partition, Held::end, (earlier, later) -> later))));
-        Set<String> contacts = last.nodes().stream()
-                .map(node -> node.message().getClusterEndpoint())
-                .filter(address -> !forgotten.contains(address))
-                .collect(Collectors.toSet());
-        return new ForcedTopology.Survivors(last, ends, contacts);
+                ? completed(new Outcome.Done(report))
+                : begin(FailoverRules.inOrderOfAdoption(survivors.last(), nodes), forced.topology(), report);
     }
 
     private static FailOverResponse report(Topology last, Set<NodeId> survivors, ForcedTopology forced) {
@@ -210,6 +228,7 @@ public record RegionFailover(
         survivors.forEach(node -> report.addSurvivors(node.value()));
         nodes(last, node -> node.hasAddress() && !survivors.contains(node.id()))
                 .forEach(node -> report.addLostNodes(node.value()));
+        FailoverRules.unfenced(last, survivors).forEach(node -> report.addUnfencedNodes(node.value()));
         for (PartitionInfo partition : forced.topology().partitions()) {
             if (!partition.id().equals(PartitionId.META)) {
                 var kept = report.addPartitionsBuilder()
@@ -225,37 +244,38 @@ public record RegionFailover(
         return report.build();
     }
 
-    private CompletionStage<Outcome> begin(List<NodeId> survivors, Topology successor, FailOverResponse report) {
-        ByteString encoded = ByteString.copyFrom(TopologyCodec.encode(successor));
-        Function<NodeId, CompletionStage<Optional<Adopted>>> adopt =
-                node -> calls.<Adopted>ask(node, FailoverAgent.NAME, TIMEOUT, replyTo -> new Adopt(encoded, replyTo));
-        NodeId first = survivors.get(0);
-        return adopt.apply(first).thenCompose(adopted -> {
-            String decided = adopted.map(Adopted::successorId).orElse("");
+    private CompletionStage<Outcome> begin(List<NodeInfo> survivors, Topology successor, FailOverResponse report) {
+        NodeInfo first = survivors.get(0);
+        return environment.adopt(first, successor).thenCompose(adopted -> {
+            String decided = adopted.orElse("");
             if (!decided.equals(successor.clusterId())) {
-                return CompletableFuture.<Outcome>completedFuture(
+                return completed(
                         decided.isEmpty()
-                                ? new Outcome.Unknown("node " + first
-                                        + " has not confirmed the new cluster. Let it run," + " and repeat the request")
+                                ? new Outcome.Unknown("node " + first.id()
+                                        + " has not confirmed the new cluster. Let it run, and repeat the request")
                                 : begunEarlier(report.getFormerClusterId(), decided));
             }
             FailOverResponse response = report.toBuilder().setClusterId(decided).build();
             LOG.warn("Failover: {}", TextFormat.shortDebugString(response));
-            return fromAll(survivors.subList(1, survivors.size()), adopt)
+            return fromAll(survivors.subList(1, survivors.size()), node -> environment.adopt(node, successor))
                     .<Outcome>thenApply(all -> new Outcome.Done(response));
         });
     }
 
     /** Sends a request to each node. The result lacks the nodes that have not responded in time. */
     private static <A> CompletionStage<Map<NodeId, A>> fromAll(
-            Collection<NodeId> nodes, Function<NodeId, CompletionStage<Optional<A>>> ask) {
-        var responses = new ConcurrentHashMap<NodeId, A>();
+            Collection<NodeInfo> nodes, Function<NodeInfo, CompletionStage<Optional<A>>> ask) {
+        var responses = new ConcurrentSkipListMap<NodeId, A>();
         return CompletableFuture.allOf(nodes.stream()
                         .map(node -> ask.apply(node)
-                                .thenAccept(response -> response.ifPresent(one -> responses.put(node, one)))
+                                .thenAccept(response -> response.ifPresent(one -> responses.put(node.id(), one)))
                                 .toCompletableFuture())
                         .toArray(CompletableFuture[]::new))
                 .thenApply(all -> responses);
+    }
+
+    private static CompletionStage<Outcome> completed(Outcome outcome) {
+        return CompletableFuture.completedFuture(outcome);
     }
 
     private static Outcome begunEarlier(String formerId, String successorId) {

@@ -3,7 +3,9 @@ package io.aitta.topology;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
+import io.aitta.common.Zones;
 import io.aitta.proto.record.v1.NodeRecord;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;
 import java.util.Optional;
@@ -185,6 +187,24 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         node = known.record.getZoneOverridden() ? node.withZone(known.zone()) : node;
         node = known.draining() ? node.drained(known.replacedBy()) : node;
         return known.isDeclaredLost() ? node.declaredLost() : node;
+    }
+
+    /** The record of this node when a new cluster leaves it behind, with the zone and weight set by administrators. */
+    RemovedNodeRecord.Builder asRemoved() {
+        var removed = RemovedNodeRecord.newBuilder().setNode(id.value()).setIncarnation(incarnation());
+        if (record.getZoneOverridden()) {
+            removed.setZone(zone());
+        }
+        return record.getWeightOverridden() ? removed.setWeight(weight()) : removed;
+    }
+
+    /**
+     * Returns a copy with the overrides of the former node with this id, which a new cluster has left behind. A
+     * configured zone takes precedence, because the id may now be that of a machine in another region.
+     */
+    public NodeInfo withOverridesOf(RemovedNodeRecord former) {
+        NodeInfo node = former.hasWeight() ? withWeight(former.getWeight()) : this;
+        return former.hasZone() && zone().equals(Zones.DEFAULT) ? node.withZone(former.getZone()) : node;
     }
 
     private NodeInfo with(Consumer<NodeRecord.Builder> change) {

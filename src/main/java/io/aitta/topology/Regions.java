@@ -7,11 +7,26 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
  * Answers questions about regions, based on the cluster's voter zones: the zones that should hold the voters of
  * {@code _meta}. In a cluster without voter zones, all nodes are treated alike.
+ *
+ * <p>The rules for regions follow from two promises, which {@code JoinerSimulationTest} checks:
+ *
+ * <ol>
+ *   <li><b>Whenever a region has a replica of every partition, one command makes everything writable there.</b> So a
+ *       failover is rejected only if it is not needed, it needs no quorum, and its survivors need not have joined
+ *       each other ({@code RegionFailover}).
+ *   <li><b>A node that has restarted after it was replaced acknowledges no write</b>, in whatever order nodes start,
+ *       unless an operator overrides that. By the first promise, a single node may have taken over. So a starting node
+ *       must hear from each of its {@link #possibleSuccessors} ({@code RegionFence}).
+ * </ol>
+ *
+ * The second promise ends where it would cost the availability that a majority gives. It does not cover a former
+ * cluster that has kept running, nor survivors that are not among a node's possible successors.
  */
 public record Regions(Topology topology) {
     /** The minimum number of voters with which a partition keeps its majority while one of them restarts. */
@@ -66,25 +81,19 @@ public record Regions(Topology topology) {
     }
 
     /**
-     * The regions that a starting node has yet to hear from, because they may have replaced the cluster by a failover
-     * while the node was down. These are the regions that hold replicas, contain no voter zone, and have no node in
-     * {@code heard}. Empty if {@code self} is outside the voter zones: such a node waits for no region, because it must
-     * be able to start for a failover.
-     *
-     * @param heard the nodes that are known to still belong to the cluster
+     * The nodes that {@code self} must suspect of having replaced the cluster by a failover while it was down. These
+     * are all other nodes, whichever replicas they should hold, because a node keeps its replicas for as long as it
+     * is cut off. There are two exceptions. The nodes of the voters' regions do not suspect each other, so that a majority
+     * of them can start after a power failure. And no node waits for one that is known to be lost.
      */
-    public SortedSet<String> silentRegions(NodeId self, Set<NodeId> heard) {
-        var silent = new TreeSet<String>();
-        if (!voterZones().isEmpty() && isInVoterZones(self)) {
-            topology.nodes().stream()
-                    .filter(node ->
-                            !node.lost() && !topology.partitionsOn(node.id()).isEmpty())
-                    .forEach(node -> silent.add(Zones.regionOf(node.zone())));
-            silent.removeAll(ofVoters());
-            heard.stream()
-                    .flatMap(node -> topology.node(node).stream())
-                    .forEach(node -> silent.remove(Zones.regionOf(node.zone())));
-        }
-        return silent;
+    public SortedSet<NodeId> possibleSuccessors(NodeId self) {
+        Set<String> regions = ofVoters();
+        Predicate<NodeInfo> isWithVoters = node -> regions.isEmpty() || regions.contains(Zones.regionOf(node.zone()));
+        return topology.node(self).stream()
+                .flatMap(own -> topology.nodes().stream()
+                        .filter(other -> !other.id().equals(self) && !other.lost())
+                        .filter(other -> !(isWithVoters.test(own) && isWithVoters.test(other))))
+                .map(NodeInfo::id)
+                .collect(Collectors.toCollection(TreeSet::new));
     }
 }

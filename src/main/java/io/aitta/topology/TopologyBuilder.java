@@ -108,9 +108,8 @@ public final class TopologyBuilder {
      *     empty if it is not to be contacted
      */
     public TopologyBuilder leaveBehind(NodeId id, String clusterEndpoint) {
-        removed.add(RemovedNodeRecord.newBuilder()
-                .setNode(id.value())
-                .setIncarnation(nodes.remove(id).incarnation())
+        removed.add(requireNonNull(nodes.remove(id))
+                .asRemoved()
                 .setRemovedEpoch(base.epoch().next().value())
                 .setClusterEndpoint(clusterEndpoint)
                 .build());

@@ -77,7 +77,7 @@ class ClusterJoinerTest {
         var cluster = Cluster.get(kit.system());
         String address = "127.0.0.1:" + cluster.selfMember().address().port().get();
         var greeting = new ClusterJoiner.Greeting(
-                new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404, 0, NEWEST, true, List.of());
+                new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404, 0, NEWEST, true, List.of(), false);
         var joiner = start(List.of(), Optional.empty());
         responses.awaitAssert(
                 TIMEOUT, () -> assertThat(cluster.selfMember().status()).isEqualTo(MemberStatus.up()));
@@ -100,9 +100,10 @@ class ClusterJoinerTest {
                 0,
                 NEWEST,
                 true,
-                List.of()));
+                List.of(),
+                false));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222, 0, NEWEST, true, List.of()));
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222, 0, NEWEST, true, List.of(), false));
         assertThat(found).succeedsWithin(TIMEOUT).isEqualTo("n2 at 127.0.0.1:2222");
     }
 
@@ -111,9 +112,9 @@ class ClusterJoinerTest {
         var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
         var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1, 98, 98, true, List.of()));
+                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1, 98, 98, true, List.of(), false));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2, 99, 99, true, List.of()));
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2, 99, 99, true, List.of(), false));
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()
@@ -125,7 +126,7 @@ class ClusterJoinerTest {
     void aNewNodeDoesNotJoinAClusterOfVersionOne() {
         var joiner = start(List.of("127.0.0.1:2"), Optional.empty());
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 1, 2, true, List.of()));
+                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 1, 2, true, List.of(), false));
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()
@@ -182,7 +183,7 @@ class ClusterJoinerTest {
 
     private static ClusterJoiner.Greeting greeting(String node, String cluster, boolean hasData, List<String> former) {
         var announcement = new Announcement(new NodeId(node), "127.0.0.1:2", cluster, "", 2, "", 1, 0);
-        return new ClusterJoiner.Greeting(announcement, false, 7404, NEWEST, NEWEST, hasData, former);
+        return new ClusterJoiner.Greeting(announcement, false, 7404, NEWEST, NEWEST, hasData, former, false);
     }
 
     private InetAddress resolve(String host) throws UnknownHostException {
@@ -198,6 +199,9 @@ class ClusterJoinerTest {
             public void waits(String why) {
                 waitsFor = why;
             }
+
+            @Override
+            public void setFence(Optional<String> why) {}
 
             @Override
             public void found(NodeId member, String host, int replicationPort) {

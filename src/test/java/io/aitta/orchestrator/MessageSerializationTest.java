@@ -74,7 +74,7 @@ class MessageSerializationTest {
     @Test
     void aGreetingRoundTrips() {
         var announcement = new SeedElection.Announcement(new NodeId("n1"), "a:1", "c", "a:1", 2, "a:1", 5, 4);
-        survives(new ClusterJoiner.Greeting(announcement, true, 7404, 1, 2, true, List.of("former")));
+        survives(new ClusterJoiner.Greeting(announcement, true, 7404, 1, 2, true, List.of("former"), true));
         survives(new Inviter.Invitation(new NodeId("n1"), new NodeId("n2"), "b:1", "c", true));
     }
 
@@ -85,7 +85,8 @@ class MessageSerializationTest {
         var held = new FailoverAgent.Held(new PartitionId("t", 1, 2), end);
         survives(new FailoverAgent.GetHoldings(
                 5, 1_000, KIT.<FailoverAgent.Holdings>createTestProbe().getRef()));
-        survives(new FailoverAgent.Holdings(true, List.of(held), topology, "c"));
+        survives(new FailoverAgent.Holdings(true, List.of(held), topology, "c", false, null));
+        survives(new FailoverAgent.Holdings(false, List.of(), topology, "", true, new FailoverAgent.Directory("i", "c")));
         survives(new FailoverAgent.Adopt(
                 topology, KIT.<FailoverAgent.Adopted>createTestProbe().getRef()));
         survives(new FailoverAgent.Adopted("c"));

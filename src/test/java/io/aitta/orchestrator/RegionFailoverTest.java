@@ -2,27 +2,29 @@ package io.aitta.orchestrator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.health.FakeHealth;
-import io.aitta.orchestrator.FailoverAgent.GetHoldings;
-import io.aitta.orchestrator.FailoverAgent.Holdings;
 import io.aitta.orchestrator.RegionFailover.Outcome;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.FailOverRequest;
+import io.aitta.raft.Membership;
+import io.aitta.raft.Term;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.BootstrapCluster;
 import io.aitta.topology.rules.Topologies;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -34,6 +36,9 @@ class RegionFailoverTest {
     private static final NodeId E1 = new NodeId("e1");
     private static final NodeId W1 = new NodeId("w1");
     private static final NodeId W2 = new NodeId("w2");
+
+    @TempDir
+    Path directory;
 
     private final ActorTestKit kit = ActorTestKit.create();
     private final Topology topology = Topologies.after(
@@ -52,13 +57,8 @@ class RegionFailoverTest {
     }
 
     @Test
-    void aRunningNodeThatCannotJoinIsNotLeftOut() {
-        kit.spawn(
-                Behaviors.<GetHoldings>receiveMessage(get -> {
-                    get.replyTo().tell(new Holdings(false, List.of(), ByteString.EMPTY, ""));
-                    return Behaviors.same();
-                }),
-                FailoverAgent.NAME);
+    void aRunningNodeThatDoesNotRespondIsNotLeftOut() {
+        startAgent("i", known -> Map.of());
 
         assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Done.class, done -> assertThat(
                         done.response().getLostNodesList())
@@ -69,20 +69,38 @@ class RegionFailoverTest {
     }
 
     @Test
-    void aNodeThatHasNotJoinedDoesNotReportItsReplicasAsMissing(@TempDir Path directory) {
-        var replicas = new RunningReplicas(new LocalReplicas(), null);
-        var agent =
-                new FailoverAgent(W1, "i", () -> topology, new ClusterFile(directory), replicas, () -> false, () -> {});
-        var responses = kit.createTestProbe(Holdings.class);
+    void aNodeThatHasNotJoinedReportsTheReplicasOnItsDisk() {
+        var end = new ReplicaEnd(SlotRange.ALL, new Term(1), 7, 0, Membership.NONE);
+        startAgent("i", known -> Map.of(known.partitionsOf("default").get(0).id(), end));
 
-        kit.spawn(agent.behavior()).tell(new GetHoldings(0, 0, responses.ref()));
-        assertThat(responses.receiveMessage(Duration.ofSeconds(20)).isStarting())
-                .isTrue();
+        assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Done.class, done -> assertThat(
+                        done.response().getPartitions(0))
+                .matches(kept -> kept.getNode().equals("w1") && kept.getLogIndex() == 7));
+    }
+
+    @Test
+    void aNodeWithAnotherDataDirectoryIsNoSurvivor() {
+        startAgent("wiped", known -> Map.of());
+
+        assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Rejected.class, rejected -> assertThat(
+                        rejected.rejection().message())
+                .startsWith("no node of region 'west' can be reached"));
+    }
+
+    /** Starts the agent of w1, on which no replica runs. */
+    private void startAgent(String incarnation, Function<Topology, Map<PartitionId, ReplicaEnd>> onDisk) {
+        var replicas = new RunningReplicas(new LocalReplicas(), null);
+        var file = new ClusterFile(directory);
+        kit.spawn(
+                new FailoverAgent(W1, incarnation, () -> topology, file, replicas, onDisk, () -> {}).behavior(),
+                FailoverAgent.NAME);
     }
 
     private Outcome dryRun(Set<NodeId> linked) {
         var calls = new NodeRpcClient(W1, FakeHealth.where(W1::equals), kit.system());
-        return new RegionFailover(() -> topology, calls, linked::contains, Set.of())
+        // A forgotten address is not called, which spares the test the timeout.
+        var environment = new FailoverCalls(calls, linked::contains, () -> true, Set.of("w2:7401"));
+        return new RegionFailover(() -> topology, environment)
                 .run(FailOverRequest.newBuilder()
                         .setRegion("west")
                         .setDryRun(true)

@@ -612,6 +612,8 @@ final class CheckRules {
         }
         if (!state.getKnown()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is not there");
+        } else if (state.getStarting()) {
+            about(CHECK_KIND_REPLICA, partition, replica, "is starting");
         } else if (state.getFailed()) {
             about(CHECK_KIND_REPLICA, partition, replica, "has not been recovered, or its binlog has failed");
         } else if (state.getRestored()) {

@@ -145,6 +145,7 @@ record CheckService(
                 .setReplicas(cluster.partitions().stream()
                         .mapToInt(Partition::getReplicasCount)
                         .sum())
+                .addAllAbsentZones(new RegionChecks(cluster).absentZones())
                 .addAllFindings(sorted.subList(0, Math.min(MAX_FINDINGS, sorted.size())))
                 .setFindingsLeftOut(Math.max(0, sorted.size() - MAX_FINDINGS));
         cluster.nodes().forEach(node -> message.addNodes(vitals(node, cluster)));

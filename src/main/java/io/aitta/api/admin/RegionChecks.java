@@ -8,6 +8,7 @@ import io.aitta.common.Zones;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Regions;
 import io.aitta.topology.TableInfo;
@@ -15,17 +16,21 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** The rules of {@code aitta check} for the zones of voters, primaries and learners. There is one finding for each table. */
 record RegionChecks(CheckRules.ClusterState cluster) {
     /**
-     * The findings that the cluster is about to resolve by itself. {@code aitta wait-healthy} waits until there are
-     * none.
+     * The findings that the cluster is about to resolve by itself, and the zones that lack their learners, so that the
+     * cluster would not survive the loss of its region. {@code aitta wait-healthy} waits until there are none.
      */
     List<CheckFinding.Builder> unsettled() {
         var findings = new ArrayList<CheckFinding.Builder>();
         Set<NodeId> up = cluster.up();
+        Set<String> absent = absentZones();
         cluster.orchestrator()
                 .filter(node -> new Regions(cluster.topology()).shouldOrchestratorLeave(node, up))
                 .ifPresent(node -> findings.add(finding(
@@ -39,6 +44,7 @@ record RegionChecks(CheckRules.ClusterState cluster) {
                             CHECK_VERDICT_HEALTHY,
                             table,
                             "the primaries of " + some + " have yet to move to their zones")));
+            learners(table, zone -> !absent.contains(zone), findings);
         }
         return findings;
     }
@@ -46,11 +52,37 @@ record RegionChecks(CheckRules.ClusterState cluster) {
     /** The findings that persist until an operator adds nodes or changes the zones. */
     List<CheckFinding.Builder> advice() {
         var findings = new ArrayList<CheckFinding.Builder>();
+        Set<String> absent = absentZones();
         for (TableInfo table : placedTables()) {
             voters(table, findings);
-            learners(table, findings);
+            learners(table, absent::contains, findings);
         }
         return findings;
+    }
+
+    /**
+     * The learner zones that have no node after a failover. A lost region may be gone for weeks, and must not block
+     * rolling restarts. But if a node is in a zone that no table wants, the region may have returned without its zones.
+     */
+    SortedSet<String> absentZones() {
+        var topology = cluster.topology();
+        if (topology.formerClusterIds().isEmpty() || strayNode().isPresent()) {
+            return new TreeSet<>();
+        }
+        return placedTables().stream()
+                .flatMap(table -> table.learners().keySet().stream())
+                .filter(zone -> topology.nodes().stream().noneMatch(node -> Zones.covers(zone, node.zone())))
+                .collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    /** A node in a zone in which no table with a placement wants voters or learners. */
+    private Optional<NodeInfo> strayNode() {
+        List<TableInfo> tables = placedTables();
+        return cluster.topology().nodes().stream()
+                .filter(NodeInfo::takesReplicas)
+                .filter(node -> tables.stream()
+                        .noneMatch(table -> table.isVoterZone(node.zone()) || table.learnersWantedIn(node.zone()) > 0))
+                .findFirst();
     }
 
     private List<TableInfo> placedTables() {
@@ -110,22 +142,32 @@ record RegionChecks(CheckRules.ClusterState cluster) {
 
     /**
      * Reports learner zones in which some partitions have no replica. A voter in such a zone is as good as a learner.
+     * Partitions whose learners an administrator has placed by hand are left out.
      */
-    private void learners(TableInfo table, List<CheckFinding.Builder> findings) {
-        table.learners()
-                .keySet()
-                .forEach(
-                        zone -> count(table, partition -> partition.replicas().stream()
-                                        .noneMatch(replica -> Zones.covers(
-                                                zone, cluster.topology().zoneOf(replica.node()))))
-                                .ifPresent(
-                                        some -> findings.add(
-                                                about(
-                                                        CHECK_VERDICT_DEGRADED,
-                                                        table,
-                                                        zone + " has no replica of " + some
-                                                                + ", so it could not take them over. Unless learners are"
-                                                                + " being added, start a node there, or remove the learners with 'aitta region place'"))));
+    private void learners(TableInfo table, Predicate<String> zones, List<CheckFinding.Builder> findings) {
+        for (String zone : table.learners().keySet().stream().filter(zones).toList()) {
+            Predicate<String> isThere = other -> Zones.covers(zone, other);
+            count(table, partition -> !partition.keepsLearners() && !hasReplicaIn(partition, isThere))
+                    .map(some -> zone + " has no replica of " + some + ", so it could not take them over. ")
+                    .ifPresent(what -> findings.add(about(CHECK_VERDICT_DEGRADED, table, what + remedyFor(zone))));
+        }
+    }
+
+    private boolean hasReplicaIn(PartitionInfo partition, Predicate<String> zones) {
+        return partition.replicas().stream()
+                .map(replica -> cluster.topology().zoneOf(replica.node()))
+                .anyMatch(zones);
+    }
+
+    private String remedyFor(String zone) {
+        if (cluster.topology().nodes().stream().anyMatch(node -> node.takesReplicas() && Zones.covers(zone, node.zone()))) {
+            return "Unless learners are being added, see whether the nodes there are up and have disk space";
+        }
+        return strayNode()
+                        .map(node -> "Node " + node.id() + " is in zone '" + node.zone() + "'; if it belongs to " + zone
+                                + ", use 'aitta node set-zone'. Otherwise start")
+                        .orElse("Start")
+                + " a node there, or remove the learners with 'aitta region place'";
     }
 
     /**

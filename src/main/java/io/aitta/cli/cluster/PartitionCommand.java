@@ -37,9 +37,9 @@ final class PartitionCommand extends CommandGroup {
                 "--live asks the nodes for the present state. A partition is active, slowdown (writes are "
                         + "throttled while a replica catches up), stuck (the primary is being transferred) or no "
                         + "primary. LOG INDEX is the last one of the primary. Other replicas are shown with their lag "
-                        + "in log entries, such as 'n3 -12', or as silent (the node did not respond), failed, snapshot "
-                        + "(with its progress) or restored (its disk was reset to an older state). Learners are in "
-                        + "brackets."
+                        + "in log entries, such as 'n3 -12', or as silent (the node did not respond), starting, failed, "
+                        + "snapshot (with its progress) or restored (its disk was reset to an older state). Learners are "
+                        + "in brackets."
             },
             footerHeading = "The states are known only with --live. \"migration\" is 0 if there is none.",
             footer = {

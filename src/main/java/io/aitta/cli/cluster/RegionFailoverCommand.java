@@ -33,8 +33,8 @@ import picocli.CommandLine.Parameters;
             "Name nodes of the surviving region with --endpoints. The command prints the last write that each partition "
                     + "keeps, and asks for a confirmation. All nodes that can be reached then restart by themselves, as a new "
                     + "cluster. The command returns when every partition has a primary. The lost nodes can come back only "
-                    + "with empty data directories. It is rejected with RECOVERY_NOT_NEEDED while a majority of _meta can "
-                    + "be reached. Here the default of --timeout is 30s. See docs/SECOND-SITE.md."
+                    + "with empty data directories. It is rejected with RECOVERY_NOT_NEEDED if all nodes respond, or if "
+                    + "those that do can write to all their partitions. Here the default of --timeout is 30s. See docs/SECOND-SITE.md."
         },
         footer = {
             "  aitta --endpoints 10.2.0.1:7400 region failover west --dry-run",
@@ -131,7 +131,16 @@ final class RegionFailoverCommand extends AdminCliCommand {
                         .column("LOG INDEX", KeptPartition::getLogIndex)
                         .column("LOST", RegionFailoverCommand::loss)
                         .of(response.getPartitionsList())
-                + "\nStored scripts are lost, and so are changes of tables and users that had not reached the survivors.\n";
+                + "\nStored scripts are lost, and so are changes of tables and users that had not reached the survivors.\n"
+                + unfenced(response);
+    }
+
+    private static String unfenced(FailOverResponse response) {
+        return response.getUnfencedNodesCount() == 0
+                ? ""
+                : "NOT FENCED: " + String.join(", ", response.getUnfencedNodesList())
+                        + ". Like all survivors, they are in the region of the voters, so they may accept writes if they"
+                        + " start without reaching a survivor. Keep them stopped until their data directories are empty.\n";
     }
 
     private static String loss(KeptPartition partition) {

@@ -233,7 +233,7 @@ final class TopologyReport {
             return "silent";
         }
         if (state.getFailed()) {
-            return "failed";
+            return state.getStarting() ? "starting" : "failed";
         }
         return state.getRestored() ? "restored" : state.getReceivingSnapshot() ? snapshot(state) : "ok";
     }

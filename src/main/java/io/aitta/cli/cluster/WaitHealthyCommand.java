@@ -34,14 +34,16 @@ import picocli.CommandLine.Command;
                     + "and that no "
                     + "replica is moving. No node may have a fault, such as a slow or full disk. A cluster of one node needs only "
                     + "one replica of each partition.",
+            "Each region that should have learners must have a replica of every partition. Only a region that has had no "
+                    + "node since a failover is not waited for; the output then names it instead of saying 'healthy'.",
             "--timeout is the longest time to wait (here the default is 5m). The exit code is 0 if the "
                     + "cluster is healthy by then, and 1 if not. The command keeps trying while the cluster cannot be "
                     + "reached, and prints on stderr what is missing."
         },
         footerHeading =
                 """
-        JSON: {"healthy","epoch","partitions","problems":[..]}; partitions: how many were checked;
-              problems: sentences, as of the last check
+        JSON: {"healthy","epoch","partitions","problems":[..],"absent_zones":[..]};
+              partitions: how many were checked; problems: sentences, as of the last check
         """,
         footer = {
             "  aitta wait-healthy",
@@ -54,7 +56,8 @@ final class WaitHealthyCommand extends CliCommand {
     private static final Duration DEFAULT_LIMIT = Duration.ofMinutes(5);
 
     /** The JSON output. */
-    private record Verdict(boolean healthy, long epoch, int partitions, List<String> problems) {}
+    private record Verdict(
+            boolean healthy, long epoch, int partitions, List<String> problems, List<String> absentZones) {}
 
     private CheckClusterResponse last = CheckClusterResponse.getDefaultInstance();
     /**
@@ -73,10 +76,9 @@ final class WaitHealthyCommand extends CliCommand {
         // If the wait failed although the last report lists no problem, then no node responded.
         List<String> problems = problems().isEmpty() && !healthy ? List.of(pending) : problems();
         print(
-                () -> healthy
-                        ? "healthy: " + last.getPartitions() + " partitions, epoch " + last.getEpoch() + "\n"
-                        : "",
-                () -> Json.of(new Verdict(healthy, last.getEpoch(), last.getPartitions(), problems)));
+                () -> healthy ? success() : "",
+                () -> Json.of(new Verdict(
+                        healthy, last.getEpoch(), last.getPartitions(), problems, last.getAbsentZonesList())));
         if (healthy) {
             return ExitStatus.DONE;
         }
@@ -84,6 +86,14 @@ final class WaitHealthyCommand extends CliCommand {
             return ExitStatus.INTERRUPTED;
         }
         throw CommandException.notFound("not healthy within " + Durations.format(within) + ": " + pending);
+    }
+
+    private String success() {
+        String checked = last.getPartitions() + " partitions, epoch " + last.getEpoch() + "\n";
+        return last.getAbsentZonesCount() == 0
+                ? "healthy: " + checked
+                : "any one node can be stopped, but " + String.join(" and ", last.getAbsentZonesList())
+                        + " has no node for its learners since the failover: " + checked;
     }
 
     /** The client's default timeout, capped at the remaining wait time. */

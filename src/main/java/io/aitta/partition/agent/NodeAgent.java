@@ -393,6 +393,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var report = ReplicaReport.newBuilder();
         var state = report.getStateBuilder().setKnown(true).setFailed(status == null);
         if (replica == null || status == null) {
+            state.setStarting(replica == null ? !replicas.isSuspended() : replica.isStarting());
             return report.build();
         }
         replica.gauges().snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())

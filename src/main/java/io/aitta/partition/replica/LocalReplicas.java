@@ -48,6 +48,7 @@ public final class LocalReplicas {
     private volatile PendingStarts pendingStarts = new PendingStarts(false, 0);
     private volatile RetentionReport retention = RetentionReport.getDefaultInstance();
     private volatile boolean suspended;
+    private volatile boolean fenced;
     private volatile boolean isDiskRestored;
 
     public LocalReplicas() {
@@ -186,6 +187,24 @@ public final class LocalReplicas {
 
     public boolean isSuspended() {
         return suspended;
+    }
+
+    /**
+     * Fences the replicas, because a failover may have replaced the cluster. They start and serve eventual reads, but
+     * send no messages and start no elections, not even as the only voter. Call it before any replica is a primary.
+     */
+    public void fence() {
+        fenced = true;
+    }
+
+    public void liftFence(NodeId self) {
+        fenced = false;
+        // Any input makes a replica set its election timer again.
+        replicas.values().forEach(replica -> replica.log().tell(new ReplicaLog.Reachability(self)));
+    }
+
+    public boolean isFenced() {
+        return fenced;
     }
 
     /** Whether a replica has found, since this process started, that the disk was restored to an earlier state. */

@@ -85,7 +85,7 @@ public final class RaftTransport {
      * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (replicas.resources().isStalled() || replicas.isSuspended()) {
+        if (replicas.resources().isStalled() || replicas.isSuspended() || replicas.isFenced()) {
             return;
         }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));

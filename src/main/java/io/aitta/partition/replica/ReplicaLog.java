@@ -513,15 +513,17 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     }
 
     /**
-     * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, and none of
-     * its timeouts runs meanwhile.
+     * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, or for
+     * {@link LocalReplicas#liftFence}, and none of its timeouts runs meanwhile.
      */
     private Effect<BinlogEvent, BinlogState> onWakeUp(long dueNanos, BinlogState state) {
         timerAt = Long.MAX_VALUE;
         long due = Math.min(dueNanos, local.nowNanos());
         var self = context.getSelf();
         boolean mustWait = raft.isElectionDue(due)
-                && !local.electionTicket.tryStart(raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE)));
+                && (replicaContext.replicas().isFenced()
+                        || !local.electionTicket.tryStart(
+                                raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE))));
         return mustWait ? Effect().none() : decide(new Input.WakeUp(due), state);
     }
 

@@ -83,6 +83,19 @@ public final class NodeRpcClient {
         return result;
     }
 
+    /**
+     * Like {@link #ask}, for whichever process listens at a cluster port, even if it is not a member. Only the timeout
+     * ends a call that gets no response.
+     *
+     * @param endpoint HOST:PORT
+     */
+    public <A> CompletionStage<Optional<A>> askAt(
+            String endpoint, String actor, Duration limit, Function<ActorRef<A>, ?> request) {
+        String address = system.address().protocol() + "://" + system.name() + "@" + endpoint;
+        return AskPattern.<Object, A>ask(resolve(system, address, actor), request::apply, limit, system.scheduler())
+                .handleAsync((response, failure) -> Optional.ofNullable(response), system.executionContext());
+    }
+
     /** Whether the node can be reached. This node always can. */
     public boolean isReachable(NodeId node) {
         return node.equals(self) || health.isReachable(node);

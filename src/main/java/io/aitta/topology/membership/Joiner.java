@@ -4,7 +4,6 @@ import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.topology.Epoch;
-import io.aitta.topology.Regions;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.JoinerAction.Exit;
@@ -23,13 +22,13 @@ import java.util.Set;
  *
  * <ul>
  *   <li><b>Joining</b> follows {@link SeedElection}. A node without data does not begin a cluster while an existing
- *       cluster calls it, and joins that cluster instead ({@link IncomingCalls}). A node of the voter zones does not
- *       begin the cluster while another region may have replaced it ({@link Regions#silentRegions}).
+ *       cluster calls it, and joins that cluster instead ({@link IncomingCalls}).
  *   <li><b>Merging.</b> While a member's cluster lacks most of the known nodes, the member continues to look for them,
  *       because they may have formed the cluster elsewhere ({@link MergeRule}).
  *   <li><b>Forcing.</b> A node that is to force a new cluster first looks for its old one, and joins nothing.
  *   <li><b>Fencing and adopting.</b> The members of a new cluster contact the nodes of the former one, which then stop
- *       or move to the new cluster ({@link Succession}).
+ *       or move to the new cluster ({@link Succession}). A node that the new cluster cannot reach fences itself
+ *       ({@link RegionFence}).
  * </ul>
  *
  * <p>Each event comes with the node's current {@link Situation}, and returns actions, which the node must carry out in
@@ -102,6 +101,7 @@ public final class Joiner {
     private final String remembered;
 
     private final SeedElection election;
+    private final RegionFence fence;
     /** The addresses whose probes are in progress. Invariant: each probe has one result. */
     private final Set<String> probing = new HashSet<>();
     /** The actions of the event that is being handled. Empty between events. */
@@ -124,6 +124,8 @@ public final class Joiner {
     private long probedFormerAt;
     /** Whether the conflict with a cluster that is calling this node has been reported. */
     private boolean hasReportedConflict;
+    /** The message of the last {@link JoinerAction.SetFence}; empty if the node is not fenced. */
+    private Optional<String> whyFenced = Optional.empty();
 
     /**
      * @param known the cluster that the node remembers
@@ -146,6 +148,7 @@ public final class Joiner {
                 settings.lastSeen(),
                 settings.waitForPeers(),
                 now);
+        fence = new RegionFence(settings.node(), !settings.waitsForOtherRegions() || settings.isToForce());
         askedAt = now;
         probedSilentAt = now - PROBE_AGAIN;
         probedFormerAt = now - PROBE_FORMER;
@@ -222,6 +225,7 @@ public final class Joiner {
         var succession = new Succession(situation.topology());
         boolean isOfFormerCluster = succession.hasReplaced(other.cluster());
         election.receive(isOfFormerCluster || settings.isToForce() ? other.withoutCluster() : other, situation.now());
+        fence.receive(greeting, clusterId(situation), situation.now());
         if (succession.mayAdmit(other.node(), other.cluster())) {
             // The other node decides whether the new topology lists its data directory. If not, the greeting that
             // follows tells it that its cluster was replaced, and it stops.
@@ -248,6 +252,8 @@ public final class Joiner {
         if (!state.isFinal() && situation.members().hasSelf()) {
             if (MergeRule.mustJoin(other, cluster, situation)) {
                 exit(new JoinerAction.RestartToMerge(other.address(), other.members()));
+            } else {
+                reviewFence(situation);
             }
             return;
         }
@@ -264,6 +270,7 @@ public final class Joiner {
         if (state.isFinal()) {
             return;
         }
+        reviewFence(situation);
         var calls = situation.calls();
         if (!hasReportedConflict) {
             calls.conflict().map(JoinerAction.ReportConflict::new).ifPresent(actions::add);
@@ -278,6 +285,14 @@ public final class Joiner {
             finish();
         } else {
             search(situation);
+        }
+    }
+
+    private void reviewFence(Situation situation) {
+        var why = fence.review(situation.topology(), situation.now());
+        if (!why.equals(whyFenced)) {
+            whyFenced = why;
+            actions.add(new JoinerAction.SetFence(why));
         }
     }
 
@@ -310,7 +325,7 @@ public final class Joiner {
     }
 
     private void begin(Situation situation) {
-        var reasonNotTo = situation.calls().reasonNotToBegin().or(() -> silentRegions(situation.topology()));
+        var reasonNotTo = situation.calls().reasonNotToBegin();
         if (reasonNotTo.isPresent()) {
             actions.add(new JoinerAction.ReportWait(reasonNotTo.get()));
         } else if (settings.isToForce()) {
@@ -318,17 +333,6 @@ public final class Joiner {
         } else {
             attempt(new JoinerAction.Begin(), "it is beginning the cluster", situation.now());
         }
-    }
-
-    private Optional<String> silentRegions(Topology topology) {
-        var silent = settings.waitsForOtherRegions() && !settings.isToForce()
-                ? new Regions(topology).silentRegions(settings.node(), election.nodesOfSameCluster())
-                : Set.<String>of();
-        return silent.isEmpty()
-                ? Optional.empty()
-                : Optional.of("no node of region " + String.join(" or ", silent) + " responds, and that region may have"
-                        + " replaced this cluster by a failover. Restore the connection to it. If you are sure that it has"
-                        + " not, restart this region's nodes with -D aitta.node.wait-for-other-regions=off");
     }
 
     private void attempt(JoinerAction beginOrJoin, String why, long now) {
@@ -346,7 +350,7 @@ public final class Joiner {
             actions.add(new JoinerAction.SlowDown());
         }
         long now = situation.now();
-        if (now - askedAt > ASK_AS_MEMBER && !situation.hasMajority()) {
+        if (fence.isLifted() ? now - askedAt > ASK_AS_MEMBER && !situation.hasMajority() : now - askedAt > ASK_AGAIN) {
             askAll(situation);
         }
         if (now - probedFormerAt >= PROBE_FORMER) {
@@ -379,9 +383,14 @@ public final class Joiner {
         // The election counts only the responses to requests that were sent after this node's vote, and the node may
         // have voted in this very event.
         long sentAt = now + 1;
-        election.contactsWith(situation.calls().addressToJoin()).stream()
-                .filter(address -> !members.contains(address))
-                .forEach(address -> greet(address, true, sentAt, situation));
+        var asked = election.contactsWith(situation.calls().addressToJoin());
+        if (fence.isLifted()) {
+            asked.removeAll(members);
+        } else {
+            asked.addAll(members);
+            asked.remove(settings.address());
+        }
+        asked.forEach(address -> greet(address, true, sentAt, situation));
         if (now - probedSilentAt >= PROBE_AGAIN) {
             probedSilentAt = now;
             election.silent(now).stream()
@@ -420,7 +429,8 @@ public final class Joiner {
                         situation.topology().knownClusterVersion(),
                         Release.CURRENT.maxVersion(),
                         situation.hasData(),
-                        formerClusters))
+                        formerClusters,
+                        !fence.vouches(situation.topology())))
                 .ifPresent(greeting -> actions.add(new JoinerAction.Greet(address, greeting)));
     }
 
@@ -429,6 +439,7 @@ public final class Joiner {
         var members = situation.members();
         if (situation.isRemoved()) {
             // The stale member list of a removed node is larger than the real one, so starting nodes would prefer it.
+            // And the word of a node that has adopted another cluster would lift the fence of the former nodes.
             return Optional.empty();
         }
         if (members.hasSelf()) {

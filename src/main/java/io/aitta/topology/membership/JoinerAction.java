@@ -2,6 +2,7 @@ package io.aitta.topology.membership;
 
 import io.aitta.common.NodeId;
 import io.aitta.topology.Topology;
+import java.util.Optional;
 
 /** What a {@link Joiner} tells its node to do. Addresses are HOST:PORT of cluster ports. */
 public sealed interface JoinerAction {
@@ -19,6 +20,14 @@ public sealed interface JoinerAction {
 
     /** Report why the node is not a member yet. */
     record ReportWait(String why) implements JoinerAction {}
+
+    /**
+     * Fence the node's replicas, or lift the fence ({@link RegionFence}). A fence is set before the node begins or joins
+     * a cluster, and so before any replica runs.
+     *
+     * @param why a message for operators; empty to lift the fence
+     */
+    record SetFence(Optional<String> why) implements JoinerAction {}
 
     /** Report that another cluster has begun to call this node ({@link IncomingCalls#conflict}). */
     record ReportConflict(String message) implements JoinerAction {}

@@ -15,6 +15,7 @@ import java.util.Optional;
  * @param maxVersion the highest cluster version that the sender's release supports
  * @param hasData see {@link Situation#hasData}
  * @param formerClusters see {@link Topology#formerClusterIds}
+ * @param abstains whether the sender does not vouch for its cluster ({@link RegionFence})
  */
 public record JoinerGreeting(
         Announcement announcement,
@@ -23,7 +24,8 @@ public record JoinerGreeting(
         int clusterVersion,
         int maxVersion,
         boolean hasData,
-        List<String> formerClusters) {
+        List<String> formerClusters,
+        boolean abstains) {
     /**
      * Why the receiver's release cannot run with the sender; empty if it can. Checked before joining, because as a
      * member the receiver would serve requests, and could become the orchestrator.

@@ -202,14 +202,6 @@ public final class SeedElection {
         return silent;
     }
 
-    /** The nodes that have said recently that they remember the same cluster as this one. */
-    public Set<NodeId> nodesOfSameCluster() {
-        return announcements().stream()
-                .filter(other -> other.cluster().equals(cluster))
-                .map(Announcement::node)
-                .collect(Collectors.toSet());
-    }
-
     public void probed(String other, Port port) {
         ports.put(other, port);
     }

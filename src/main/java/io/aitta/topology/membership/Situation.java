@@ -14,7 +14,8 @@ import java.util.stream.Collectors;
  * @param now nanoseconds of a monotonic clock of this node, above 0
  * @param topology the newest topology that the node knows; {@link Topology#EMPTY} if there is none
  * @param hasData whether the node has replicas, or the cluster has registered its data directory
- * @param isRemoved whether the other nodes have removed this node, which {@code members} does not show
+ * @param isRemoved whether this node no longer belongs to the cluster, which {@code members} does not show: the other
+ *     nodes have removed it, or it has adopted a cluster that replaces this one
  */
 public record Situation(
         long now, Topology topology, Members members, IncomingCalls.Verdict calls, boolean hasData, boolean isRemoved) {

@@ -10,6 +10,7 @@
  *       {@code Bootstrap}.
  *   <li>Which of two running parts of a cluster restarts and joins the other: {@code MergeRule}.
  *   <li>Which nodes of a replaced cluster are contacted, and which move to the new cluster: {@code Succession}.
+ *   <li>When a node that has started may vote and acknowledge, in a cluster with regions: {@code RegionFence}.
  *   <li>What a node does when a cluster that it does not know calls it: {@code IncomingCalls}.
  * </ul>
  */

@@ -71,7 +71,7 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
      * @param contacts the cluster endpoints of former nodes that may be contacted
      */
     public record Survivors(Topology last, Map<NodeId, Map<PartitionId, ReplicaEnd>> ends, Set<String> contacts) {
-        private Map<PartitionId, ReplicaEnd> endsOn(NodeId survivor) {
+        Map<PartitionId, ReplicaEnd> endsOn(NodeId survivor) {
             return requireNonNull(ends.get(survivor), "the node is not a survivor");
         }
     }

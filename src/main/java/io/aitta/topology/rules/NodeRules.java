@@ -49,8 +49,13 @@ final class NodeRules {
         }
         NodeInfo known = topology.node(node.id()).orElse(null);
         if (known == null) {
+            NodeInfo returned = topology.removed().stream()
+                    .filter(removed -> removed.getNode().equals(node.id().value()))
+                    .reduce((earlier, later) -> later)
+                    .map(node::withOverridesOf)
+                    .orElse(node);
             return register.uninformed().isEmpty()
-                    ? withBalance(topology, add(topology.toBuilder(), node), true)
+                    ? withBalance(topology, add(topology.toBuilder(), returned), true)
                     : topology.toBuilder();
         }
         if (!known.incarnation().equals(node.incarnation())) {

@@ -1,16 +1,13 @@
 package io.aitta.topology.rules;
 
 import io.aitta.common.NodeId;
-import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.MoveToRegionRequest;
 import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.topology.ClusterLimits;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Regions;
-import io.aitta.topology.Rejection;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
@@ -189,7 +186,7 @@ public final class RegionRules {
         return next;
     }
 
-    private static void checkRegion(String region) {
+    static void checkRegion(String region) {
         Validation.checkZone("region", region);
         Validation.rejectField(
                 !Zones.regionOf(region).equals(region),
@@ -234,58 +231,6 @@ public final class RegionRules {
 
     // ---- failing over -------------------------------------------------------------------------------------------
 
-    /** Checks the fields of a failover request. Returns the rejection; empty if the request is valid. */
-    public static Optional<Rejection> invalidField(FailOverRequest request) {
-        return rejectionOf(() -> {
-            checkRegion(request.getRegion());
-            Validation.rejectField(
-                    !request.getDryRun() && !request.getAcceptLoss(),
-                    ErrorReason.BAD_OPTION,
-                    "accept_loss",
-                    "writes that only the lost nodes had will be lost; confirm it with accept_loss = true");
-            Validation.rejectField(
-                    !request.getDryRun() && request.getClusterId().isEmpty(),
-                    ErrorReason.BAD_OPTION,
-                    "cluster_id",
-                    "name the cluster to replace; a dry run returns its id");
-        });
-    }
-
-    /**
-     * The reason why the survivors must not replace the cluster; empty if they may. This is not decided by the
-     * orchestrator, because the orchestrator needs the majority of {@code _meta} that is lost.
-     *
-     * @param survivors the nodes that would form the new cluster
-     * @param connected the survivors, and any other node that may still be voting
-     */
-    public static Optional<Rejection> obstacleToFailover(
-            Topology topology, String region, Set<NodeId> survivors, Set<NodeId> connected) {
-        return rejectionOf(() -> {
-            List<NodeId> voters =
-                    Validation.partition(topology, PartitionId.META).voters();
-            Validation.rejectIf(
-                    MoveRules.isMajority(voters, connected),
-                    ErrorReason.RECOVERY_NOT_NEEDED,
-                    "the cluster needs no failover: a majority of the voters of _meta (" + Validation.names(voters)
-                            + ") can be reached. To move the voters, use 'aitta region move'; for a partition without a"
-                            + " majority, 'aitta partition recover'");
-            Validation.requireZone(topology, region);
-            Validation.rejectIf(
-                    survivors.stream().noneMatch(node -> Zones.covers(region, topology.zoneOf(node))),
-                    ErrorReason.NODE_NOT_UP,
-                    "no node of region '" + region + "' can be reached, only " + Validation.names(survivors)
-                            + "; send the request to a node of that region (--endpoints)");
-            // A new cluster has one voter of _meta. While that node restarts, a repeated command would leave it out.
-            Validation.rejectIf(
-                    !topology.formerClusterIds().isEmpty()
-                            && voters.size() == 1
-                            && Zones.covers(region, topology.zoneOf(voters.get(0))),
-                    ErrorReason.NODE_NOT_UP,
-                    "region '" + region + "' has taken over already, and waits for node " + voters.get(0)
-                            + ". Let that node start. If its disk is lost, start another node with --force-new-cluster");
-        });
-    }
-
     /**
      * Returns the topology with the voters moved to {@code region}. This applies to the tables that follow the
      * cluster's placement, and to the tables whose own voter zones have no survivor.
@@ -299,14 +244,5 @@ public final class RegionRules {
             }
         }
         return next.preview();
-    }
-
-    private static Optional<Rejection> rejectionOf(Runnable checks) {
-        try {
-            checks.run();
-            return Optional.empty();
-        } catch (Validation.Rejected rejected) {
-            return Optional.of(rejected.rejection());
-        }
     }
 }

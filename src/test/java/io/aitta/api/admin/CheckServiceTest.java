@@ -646,9 +646,42 @@ class CheckServiceTest {
                 .allMatch(finding -> finding.getSeverity() == CheckVerdict.CHECK_VERDICT_DEGRADED)
                 .extracting(CheckFinding::getMessage)
                 .satisfiesExactly(
-                        first -> assertThat(first).contains("the writes of 3 partitions wait for voters outside east"),
-                        second -> assertThat(second).contains("west has no replica of 3 partitions"));
-        assertThat(beforeRestart()).isEmpty();
+                        first -> assertThat(first).contains("west has no replica of 3 partitions"),
+                        second -> assertThat(second).contains("the writes of 3 partitions wait for voters outside"));
+        assertThat(beforeRestart()).singleElement().asString().contains("west has no replica of 3 partitions");
+    }
+
+    @Test
+    void aRegionThatAFailoverHasLostIsNotWaitedForUntilANodeWithoutAZoneAppears() {
+        var next = view.current().toBuilder().replaceCluster();
+        view.current().nodes().forEach(node -> next.put(node.withZone("west")));
+        var users = view.current().table("users").orElseThrow();
+        TestViews.offer(
+                view,
+                next.put(users.withZones(List.of("west"), List.of()).withLearners("east", 1))
+                        .build());
+        assertThat(beforeRestart()).noneMatch(finding -> finding.contains("east"));
+        var response = check(ONE_LOOK_MILLIS);
+        assertThat(response.getAbsentZonesList()).containsExactly("east");
+        assertThat(response.getFindingsList()).anyMatch(finding -> finding.getMessage()
+                .contains("east has no replica of 3 partitions"));
+
+        var returned = PublicTopologyTest.cluster(4, Map.of()).node(new NodeId("n004"));
+        TestViews.offer(
+                view,
+                view.current().toBuilder()
+                        .put(returned.orElseThrow().withZone("default"))
+                        .build());
+        assertThat(beforeRestart()).anySatisfy(finding -> assertThat(finding)
+                .contains("east has no replica of 3 partitions", "Node n004 is in zone 'default'"));
+    }
+
+    @Test
+    void aReplicaThatIsStartingIsNotSaidToHaveFailed() {
+        var starting = ReplicaReport.newBuilder();
+        starting.getStateBuilder().setKnown(true).setFailed(true).setStarting(true);
+        instead(0, "n002", starting.build());
+        assertThat(beforeRestart()).containsExactly("the replica of users/0 on node n002 is starting");
     }
 
     // ---- before a restart ---------------------------------------------------------------------------------------

@@ -6,6 +6,7 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.config.LimitSettings;
 import io.aitta.health.ClusterHealth.NodeState;
+import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.RegionFailover;
@@ -65,9 +66,11 @@ public final class FakeAdmin {
                         () -> CompletableFuture.completedFuture(OrchestratorReply.Status.UNKNOWN),
                         new RegionFailover(
                                 view::current,
-                                new NodeRpcClient(new NodeId("n001"), nodes, null),
-                                nodes::isConnected,
-                                Set.of())::run);
+                                new FailoverCalls(
+                                        new NodeRpcClient(new NodeId("n001"), nodes, null),
+                                        nodes::isConnected,
+                                        () -> true,
+                                        Set.of()))::run);
     }
 
     /** Makes the target the primary at once, as if the transfer had succeeded. */

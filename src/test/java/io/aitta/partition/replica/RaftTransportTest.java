@@ -72,6 +72,15 @@ class RaftTransportTest {
         assertThat(sent).extracting(RaftTransportTest::partitions).containsExactly(List.of(1));
     }
 
+    @Test
+    void fencedReplicasAreSilent() {
+        replicas.fence();
+        post(0, N2, 10);
+        replicas.liftFence(N2);
+        post(1, N2, 10);
+        assertThat(sent).extracting(RaftTransportTest::partitions).containsExactly(List.of(1));
+    }
+
     private void post(int partition, NodeId to, int bytes) {
         var term = new Term(1);
         var none = LogIndex.ZERO;

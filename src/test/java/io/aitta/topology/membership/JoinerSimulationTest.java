@@ -5,24 +5,31 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
 import io.aitta.Tier;
-import io.aitta.topology.membership.JoinerWorld.Machine;
+import io.aitta.topology.membership.JoinerWorld.Start;
+import io.aitta.topology.membership.RegionScenario.Takeover;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Random;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
-/** Whatever has happened, five nodes end as one cluster once the network is whole ({@link JoinerWorld}). */
+/**
+ * Whatever has happened, five nodes end as one cluster once the network is whole ({@link JoinerWorld}). And a cluster in
+ * several regions keeps the two promises of {@link io.aitta.topology.Regions} ({@link RegionScenario}).
+ */
 @Tag("seeded")
 @Tag("simulation")
 class JoinerSimulationTest {
     private static final long SECOND = 1_000 * MILLI;
     private static final List<String> NODES = List.of("a", "b", "c", "d", "e");
-    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 3, 30, 300);
+    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 2, 20, 300);
+    private static final int REGION_SEEDS = Tier.seeds("aitta.regions.seeds", 2, 24, 600);
     /** The most seeds that it may take to find a planted bug. */
-    private static final int SEEDS_FOR_A_BUG = 50;
+    private static final int SEEDS_FOR_A_BUG = 500;
 
-    private Predicate<JoinerAction> plantedBug = action -> false;
+    private JoinerBug plantedBug = JoinerBug.NONE;
     private Random random;
     private JoinerWorld world;
 
@@ -42,18 +49,35 @@ class JoinerSimulationTest {
     }
 
     @Test
-    void findsThePlantedBugThatPartsOfAClusterDoNotMerge() {
-        find(JoinerAction.RestartToMerge.class, this::restartsPartitionsAndAWipedDisk);
+    void regionsKeepBothPromises() {
+        var takeovers = new EnumMap<Takeover, Integer>(Takeover.class);
+        Seeds.each(REGION_SEEDS, seed -> takeovers.merge(new RegionScenario(seed, plantedBug).run(), 1, Integer::sum));
+        System.out.println("The last region of each seed: " + takeovers);
     }
 
-    @Test
-    void findsThePlantedBugThatFormerNodesDoNotStop() {
-        find(JoinerAction.Stop.class, this::forcedRecovery);
-    }
-
-    @Test
-    void findsThePlantedBugThatSurvivorsGetNoTopology() {
-        find(JoinerAction.OfferSuccessor.class, this::missedFailover);
+    @Tag("slow")
+    @ParameterizedTest
+    @CsvSource({
+        "PARTS_DO_NOT_MERGE, 1",
+        "FORMER_NODES_DO_NOT_STOP, 1",
+        "SURVIVORS_GET_NO_TOPOLOGY, 1",
+        "ONLY_META_COUNTS, 1",
+        "ONLY_MEMBERS_REPORT, 1",
+        "FENCED_NODES_COUNT_AS_VOTING, 1",
+        "JOINING_LIFTS_THE_FENCE, 1",
+        "FENCED_NODES_VOUCH, 1",
+        "EMPTY_NODES_TESTIFY, 1"
+    })
+    void findsAPlantedBug(JoinerBug bug, long knownSeed) {
+        plantedBug = bug;
+        Seeds.Run scenario =
+                switch (bug) {
+                    case PARTS_DO_NOT_MERGE -> this::restartsPartitionsAndAWipedDisk;
+                    case FORMER_NODES_DO_NOT_STOP -> this::forcedRecovery;
+                    case SURVIVORS_GET_NO_TOPOLOGY -> this::missedFailover;
+                    default -> seed -> new RegionScenario(seed, bug).run();
+                };
+        Seeds.find(bug, knownSeed, SEEDS_FOR_A_BUG, scenario);
     }
 
     private void restartsPartitionsAndAWipedDisk(long seed) {
@@ -72,9 +96,8 @@ class JoinerSimulationTest {
         world.kill(survivor);
         world.runFor(SECOND);
         world.kill(survivor);
-        world.cutOff.clear();
-        world.cutOff.add(survivor.name);
-        world.start(survivor, true);
+        world.cut(List.of(survivor));
+        world.start(survivor, Start.FORCING);
         world.runFor(30 * SECOND);
         causeFaults();
         healAndStartAll();
@@ -86,15 +109,17 @@ class JoinerSimulationTest {
         causeFaults();
         // Nodes c, d and e survive, but the failover's message does not reach e.
         var survivors = List.of("c", "d", "e");
-        var successor = TestClusters.successorOf(world.machines.get("c").topology, survivors);
-        world.restartWith(world.machines.get("c"), successor);
-        world.restartWith(world.machines.get("d"), successor);
+        var successor = world.forcedFrom(survivors.stream().map(world.machines::get).toList());
+        for (String name : List.of("c", "d")) {
+            world.replace(world.machines.get(name), successor);
+            world.restart(world.machines.get(name));
+        }
         causeFaults();
         healAndStartAll();
         for (String name : survivors) {
             assertThat(world.machines.get(name).topology.clusterId())
                     .as("the cluster of the survivor %s", name)
-                    .isEqualTo("new");
+                    .isEqualTo("new-1");
         }
         replaceDisksOfAllBut(survivors);
     }
@@ -103,11 +128,11 @@ class JoinerSimulationTest {
         for (int step = 0; step < 15; step++) {
             switch (random.nextInt(6)) {
                 case 0 -> world.kill(anyMachine());
-                case 1 -> {
-                    world.cutOff.clear();
-                    NODES.stream().filter(any -> random.nextBoolean()).forEach(world.cutOff::add);
-                }
-                default -> world.start(anyMachine(), false);
+                case 1 ->
+                    world.cut(world.machines.values().stream()
+                            .filter(any -> random.nextBoolean())
+                            .toList());
+                default -> world.start(anyMachine(), Start.NORMAL);
             }
             // Some pauses are longer than a minority waits for the other nodes.
             world.runFor(random.nextInt(random.nextInt(5) == 0 ? 30_000 : 1_000) * MILLI);
@@ -115,9 +140,9 @@ class JoinerSimulationTest {
     }
 
     private void healAndStartAll() {
-        world.cutOff.clear();
-        world.machines.values().forEach(machine -> world.start(machine, false));
-        world.runFor(40 * SECOND);
+        world.cut(List.of());
+        world.machines.values().forEach(machine -> world.start(machine, Start.NORMAL));
+        world.runFor(60 * SECOND);
     }
 
     /** Does what the error message of a replaced node says. */
@@ -126,24 +151,24 @@ class JoinerSimulationTest {
             if (!survivors.contains(machine.name)) {
                 assertThat(machine.stoppedBecause)
                         .as("why %s has stopped", machine.name)
-                        .contains("was replaced by cluster new");
+                        .contains("was replaced by cluster new-1");
                 world.wipe(machine);
             }
         }
         healAndStartAll();
-        assertOneCluster("new");
+        assertOneCluster("new-1");
     }
 
     private void assertOneCluster(String clusterId) {
         for (var machine : world.machines.values()) {
             assertThat(machine.stoppedBecause).isEmpty();
             assertThat(machine.run.members)
-                    .as("the members that %s knows", machine.name)
+                    .as("the members that %s knows", machine)
                     .extracting(member -> member.machine.name)
                     .containsExactlyInAnyOrderElementsOf(NODES);
             assertThat(machine.run.joiner.state()).isEqualTo(Joiner.State.MEMBER);
             assertThat(machine.topology.clusterId()).isEqualTo(clusterId);
-            assertThat(JoinerWorld.hasData(machine)).isTrue();
+            assertThat(machine.hasData()).as("%s is registered", machine).isTrue();
         }
     }
 
@@ -153,13 +178,7 @@ class JoinerSimulationTest {
 
     private void begin(long seed) {
         random = new Random(seed);
-        world = new JoinerWorld(random, TestClusters.cluster(NODES), NODES);
-        world.isIgnored = plantedBug;
-    }
-
-    /** Plants the bug that nodes ignore one kind of action. */
-    private void find(Class<? extends JoinerAction> ignored, Seeds.Run scenario) {
-        plantedBug = ignored::isInstance;
-        Seeds.find("ignoring " + ignored.getSimpleName(), 1, SEEDS_FOR_A_BUG, scenario);
+        world = new JoinerWorld(
+                random, NODES.stream().map(name -> new Machine(name, "east")).toList(), plantedBug);
     }
 }

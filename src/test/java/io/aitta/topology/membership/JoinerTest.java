@@ -28,6 +28,7 @@ import io.aitta.topology.membership.JoinerAction.ReportWait;
 import io.aitta.topology.membership.JoinerAction.RestartToForce;
 import io.aitta.topology.membership.JoinerAction.RestartToForget;
 import io.aitta.topology.membership.JoinerAction.RestartToMerge;
+import io.aitta.topology.membership.JoinerAction.SetFence;
 import io.aitta.topology.membership.JoinerAction.SlowDown;
 import io.aitta.topology.membership.JoinerAction.Stop;
 import io.aitta.topology.membership.JoinerAction.StopAsUnreachable;
@@ -35,6 +36,7 @@ import io.aitta.topology.membership.SeedElection.Announcement;
 import io.aitta.topology.membership.SeedElection.Port;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -44,6 +46,7 @@ class JoinerTest {
     private static final int VERSION = Release.CURRENT.maxVersion();
     private static final NodeId A = new NodeId("a");
     private static final Topology THREE = cluster(List.of("a", "b", "c"));
+    private static final SetFence LIFT = new SetFence(Optional.empty());
 
     private long now = 1;
     private Topology topology = Topology.EMPTY;
@@ -107,18 +110,9 @@ class JoinerTest {
     }
 
     @Test
-    void aVoterDoesNotBeginTheClusterUntilTheOtherRegionResponds() {
-        start(withLearnersInWest(cluster(List.of("a")), List.of("w")));
-        var actions = runFor(30 * SECOND);
-        assertThat(actions).doesNotContain(new Begin());
-        assertThat(only(ReportWait.class, actions)).last().asString().contains("no node of region west responds");
-        assertThat(greeted(voter("w", "a", 0))).contains(new Begin());
-    }
-
-    @Test
     void aNodeStopsWithoutAResponseIfItsReleaseDoesNotSupportTheCluster() {
         start(THREE);
-        var newer = new JoinerGreeting(member("b", "old", 2).announcement(), true, 7404, 99, 99, true, List.of());
+        var newer = new JoinerGreeting(member("b", "old", 2).announcement(), true, 7404, 99, 99, true, List.of(), false);
         assertThat(greeted(newer)).singleElement().asString().contains("Stop", "cluster version 99");
         assertThat(joiner.state()).isEqualTo(State.ABORTED);
         assertThat(runFor(30 * SECOND)).isEmpty();
@@ -163,14 +157,14 @@ class JoinerTest {
     @Test
     void theVotersDoNotGiveWayToLearnersThatStillListThem() {
         startAsMember(withLearnersInWest(cluster(List.of("a")), List.of("v", "w")), "a");
-        assertThat(greeted(member("w", "old", 3))).isEmpty();
+        assertThat(only(Exit.class, greeted(member("w", "old", 3)))).isEmpty();
         assertThat(greeted(member("w", "old", 2))).containsExactly(new RestartToMerge(addressOf("w"), 2));
     }
 
     @Test
     void aMemberThatWasRemovedOrHasLeftIsSilent() {
         startAsMember(THREE, "a", "b");
-        var request = new JoinerGreeting(voter("c", "c", 0).announcement(), true, 1, 0, VERSION, true, List.of());
+        var request = new JoinerGreeting(voter("c", "c", 0).announcement(), true, 1, 0, VERSION, true, List.of(), false);
         assertThat(only(Greet.class, greeted(request))).hasSize(1);
 
         isRemoved = true;
@@ -198,7 +192,7 @@ class JoinerTest {
     void aNodeThatIsToForceJoinsNothingAndRestartsIfNoOtherNodeHasData() {
         topology = THREE;
         joiner = TestClusters.joiner("a", THREE, List.of(), true);
-        var empty = new JoinerGreeting(member("b", "old", 2).announcement(), false, 1, 0, VERSION, false, List.of());
+        var empty = new JoinerGreeting(member("b", "old", 2).announcement(), false, 1, 0, VERSION, false, List.of(), false);
         assertThat(only(Join.class, greeted(empty))).isEmpty();
         assertThat(only(Exit.class, runFor(30 * SECOND))).containsExactly(new RestartToForce());
     }
@@ -258,6 +252,45 @@ class JoinerTest {
         assertThat(joiner.mayAdopt()).isTrue();
         joiner.adopted();
         assertThat(greeted(newsOfReplacement())).isEmpty();
+    }
+
+    // ---- the fence of regions ---------------------------------------------------------------------------------
+
+    @Test
+    void aNodeIsFencedBeforeItJoinsUntilEveryNodeOfTheOtherRegionsResponds() {
+        start(withLearnersInWest(THREE, List.of("v", "w")));
+        var actions = greeted(member("v", "old", 1));
+        assertThat(actions).filteredOn(action -> !(action instanceof Introduce)).first().isInstanceOf(SetFence.class);
+        assertThat(actions).contains(new Join(addressOf("v")));
+        assertThat(only(SetFence.class, actions)).singleElement().asString().contains("has not heard from w.");
+
+        belongTo("v", "a");
+        assertThat(only(Greet.class, runFor(SECOND)))
+                .allMatch(greet -> greet.greeting().abstains())
+                .extracting(Greet::address)
+                .contains("v:7401", "w:7401");
+        assertThat(greeted(voter("w", "w", 0))).contains(LIFT);
+        assertThat(only(SetFence.class, runFor(30 * SECOND))).isEmpty();
+    }
+
+    @Test
+    void neitherAnEmptyDirectoryNorAnOldResponseLiftsTheFence() {
+        start(withLearnersInWest(THREE, List.of("v", "w")));
+        greeted(voter("v", "v", 0));
+        var empty = new JoinerGreeting(voter("w", "w", 0).announcement(), false, 1, 0, VERSION, false, List.of(), true);
+        assertThat(greeted(empty)).doesNotContain(LIFT);
+        runFor(SeedElection.VOTE_TIMEOUT + SECOND);
+        assertThat(greeted(voter("w", "w", 0))).doesNotContain(LIFT);
+        assertThat(greeted(voter("v", "v", 0))).contains(LIFT);
+    }
+
+    @Test
+    void aRunningMajorityOfMetaLiftsTheFenceWhileTheOtherRegionIsDown() {
+        start(withLearnersInWest(THREE, List.of("w")));
+        var fenced = new JoinerGreeting(member("c", "old", 2).announcement(), false, 1, 0, VERSION, true, List.of(), true);
+        greeted(member("b", "old", 2));
+        assertThat(greeted(fenced)).doesNotContain(LIFT);
+        assertThat(greeted(member("c", "old", 2))).contains(LIFT);
     }
 
     // ---- invariants ---------------------------------------------------------------------------------------------
@@ -332,7 +365,7 @@ class JoinerTest {
     }
 
     private static JoinerGreeting response(Announcement announcement, List<String> formerClusters) {
-        return new JoinerGreeting(announcement, false, 7404, VERSION, VERSION, true, formerClusters);
+        return new JoinerGreeting(announcement, false, 7404, VERSION, VERSION, true, formerClusters, false);
     }
 
     private static JoinerGreeting greetingIn(List<JoinerAction> actions) {

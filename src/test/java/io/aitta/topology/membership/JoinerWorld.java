@@ -2,13 +2,18 @@ package io.aitta.topology.membership;
 
 import static io.aitta.topology.membership.TestClusters.addressOf;
 import static io.aitta.topology.membership.TestClusters.addressesOf;
-import static io.aitta.topology.membership.TestClusters.idsOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.NodeId;
+import io.aitta.Seeds;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand.BootstrapCluster;
 import io.aitta.topology.membership.IncomingCalls.Identity;
 import io.aitta.topology.membership.SeedElection.Port;
+import io.aitta.topology.reconciler.Reconciler;
+import io.aitta.topology.rules.ForcedTopology;
+import io.aitta.topology.rules.Topologies;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -20,94 +25,140 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
- * Nodes with the real {@link Joiner} and {@link IncomingCalls}, in virtual time. The rest is a simple model. Messages
- * between two nodes are delayed, but stay in order. A member is removed as soon as its process exits, and never while
- * it is only cut off. Members that reach each other share their topology, and a majority of them registers new data
- * directories. There are no replicas, and no new cluster is bootstrapped.
+ * A cluster in virtual time, with the real {@link Joiner}, {@link IncomingCalls}, failover ({@link FailoverModel}),
+ * reconciler and topology rules. Pekko Cluster ({@link PekkoModel}) and Raft ({@link GroupModel}) are models. Messages
+ * between two nodes are delayed, but stay in order. Partitions do not split, and no new cluster is bootstrapped.
  */
 final class JoinerWorld {
     static final long MILLI = 1_000_000;
+    static final String FIRST_CLUSTER = "old";
+
+    private static final long STEP = 500 * MILLI;
+
+    enum Start {
+        NORMAL,
+        /** With {@code --force-new-cluster}. */
+        FORCING,
+        /** With {@code aitta.node.wait-for-other-regions=off}. */
+        OVERRIDING
+    }
 
     private record Event(long at, long number, Runnable action) {}
-
-    /** A node's data directory, and its process if it has one. */
-    static final class Machine {
-        final String name;
-        String incarnation = "first";
-        Topology topology;
-        /** Null while the node is down. */
-        Run run;
-        /** Why the joiner has stopped the last process; empty if it has not. */
-        String stoppedBecause = "";
-
-        Machine(String name, Topology topology) {
-            this.name = name;
-            this.topology = topology;
-        }
-    }
 
     /** One process of a node. Its clock begins at 1, as that of the real actor does. */
     final class Run {
         final Machine machine;
         final long startedAt = now;
+        final boolean isOverridden;
         final Joiner joiner;
         final IncomingCalls calls;
-        /** The members of its cluster, the oldest first. All members share the list. Empty until it has joined. */
+        /** The partitions that it leads, each with whether its last membership or term is committed. */
+        final Map<PartitionId, Boolean> leads = new TreeMap<>();
+        /** Since when each of its unreachable members has been so. */
+        final Map<Run, Long> lostSince = new HashMap<>();
+
+        long endedAt = Long.MAX_VALUE;
+        String cluster;
+        /** The members of its cluster, the oldest first. Members that agree share the list. Empty until it has joined. */
         List<Run> members = List.of();
+        /** Whether it is a full member. Only then do its replicas run. */
+        boolean isUp;
+
+        boolean isRemoved;
+        /** Whether a later process of its node has asked to join. */
+        boolean isSuperseded;
+
+        boolean isFenced;
+        /** When it last was no member, or reached a full member. */
+        long accompaniedAt = now;
+        /** The newest topology that an orchestrator has spread to it. A topology on disk is not spread. */
+        Topology published = Topology.EMPTY;
+        /** Null unless it runs a working orchestrator. */
+        Reconciler reconciler;
 
         long tick = Joiner.TICK;
 
-        Run(Machine machine, boolean isToForce) {
+        Run(Machine machine, Start start) {
             this.machine = machine;
-            joiner = TestClusters.joiner(machine.name, machine.topology, seeds, isToForce);
+            cluster = machine.cluster();
+            isOverridden = start == Start.OVERRIDING;
+            var seeds = List.copyOf(machines.keySet());
+            joiner = TestClusters.joiner(machine.name, machine.topology, seeds, start == Start.FORCING, !isOverridden);
             calls = new IncomingCalls(
-                    new NodeId(machine.name),
-                    Identity.ADDRESS_AND_ID,
-                    machine.topology.clusterId(),
-                    () -> machine.topology,
-                    () -> members.size(),
-                    () -> now);
+                    machine.id, Identity.ADDRESS_AND_ID, cluster, () -> machine.topology, () -> members.size(), () -> now);
+        }
+
+        boolean isAlive() {
+            return machine.run == this;
+        }
+
+        boolean isVoting() {
+            return isUp && !isFenced && machine.successor == null;
         }
 
         Situation situation() {
-            var names = members.stream().map(member -> member.machine.name).toList();
-            var cut = names.stream().filter(name -> !areLinked(machine.name, name));
-            var view = names.isEmpty()
+            var view = members.isEmpty()
                     ? Members.NONE
                     : new Members(
                             true,
-                            Set.copyOf(addressesOf(names)),
-                            Set.copyOf(addressesOf(cut.toList())),
-                            Set.copyOf(idsOf(names)),
-                            addressOf(names.get(0)));
-            return new Situation(now - startedAt + 1, machine.topology, view, calls.verdict(), hasData(machine), false);
+                            addresses(members),
+                            addresses(List.copyOf(lostSince.keySet())),
+                            PekkoModel.nodesOf(members),
+                            addressOf(members.get(0).machine.name));
+            boolean hasLeft = isRemoved || machine.successor != null;
+            return new Situation(now - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
+        }
+
+        private static Set<String> addresses(List<Run> runs) {
+            return runs.stream().map(run -> addressOf(run.machine.name)).collect(Collectors.toSet());
+        }
+
+        @Override
+        public String toString() {
+            return (isUp ? "up" : joiner.state()) + (isFenced ? ", fenced" : "") + ", members "
+                    + members.stream()
+                            .map(member -> member.machine.name + (member.isAlive() ? "" : " (exited)"))
+                            .toList();
         }
     }
 
     final Map<String, Machine> machines = new TreeMap<>();
     /** The nodes that are cut off from all other nodes, but reach each other. */
-    final Set<String> cutOff = new HashSet<>();
-    /** A planted bug: the actions that nodes fail to carry out. */
-    Predicate<JoinerAction> isIgnored = action -> false;
+    final Set<Machine> cutOff = new HashSet<>();
 
-    private final Random random;
-    private final List<String> seeds;
+    final Random random;
+    final JoinerBug bug;
+    final PekkoModel pekko = new PekkoModel(this);
+    final GroupModel groups = new GroupModel(this);
+    final FencePromise promise = new FencePromise();
+
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::at).thenComparingLong(Event::number));
     private final Map<String, Long> lastArrivals = new HashMap<>();
+    private final boolean isTracing = Seeds.isRepeating();
     private long now;
     private long scheduled;
+    private int clusters;
 
-    /** All nodes of the topology have it on their disks, and are down. */
-    JoinerWorld(Random random, Topology topology, List<String> seeds) {
+    /** The machines have bootstrapped a cluster, with {@code _meta} on the first three, and are down. */
+    JoinerWorld(Random random, List<Machine> all, JoinerBug bug) {
         this.random = random;
-        this.seeds = seeds;
-        topology.nodes().stream()
-                .map(node -> node.id().value())
-                .forEach(name -> machines.put(name, new Machine(name, topology)));
+        this.bug = bug;
+        var table = CreateTableRequest.newBuilder().setName("t").setPartitions(3).build();
+        var meta = all.stream().limit(3).map(machine -> machine.id).toList();
+        var nodes = all.stream().map(Machine::info).toList();
+        var topology = Topologies.after(Topology.EMPTY, new BootstrapCluster(FIRST_CLUSTER, nodes, meta, 3, table, 3));
+        for (Machine machine : all) {
+            machines.put(machine.name, machine);
+            machine.store(topology);
+        }
+    }
+
+    long now() {
+        return now;
     }
 
     void runFor(long nanos) {
@@ -120,43 +171,107 @@ final class JoinerWorld {
         now = end;
     }
 
-    // ---- what an operator or a fault does -----------------------------------------------------------------------
+    List<Run> runs() {
+        var runs = new ArrayList<Run>();
+        for (Machine machine : machines.values()) {
+            if (machine.run != null) {
+                runs.add(machine.run);
+            }
+        }
+        return runs;
+    }
 
-    void start(Machine machine, boolean isToForce) {
-        if (machine.run == null) {
-            var run = new Run(machine, isToForce);
-            machine.run = run;
-            machine.stoppedBecause = "";
-            after(MILLI, run, () -> tick(run));
-            after(400 * MILLI, run, () -> gossipAndInvite(run));
+    String newClusterId() {
+        return "new-" + ++clusters;
+    }
+
+    void trace(String format, Object... arguments) {
+        if (isTracing) {
+            System.out.printf("%8.1f %s%n", now / 1e9, String.format(format, arguments));
         }
     }
 
-    void kill(Machine machine) {
-        if (machine.run != null && !machine.run.members.isEmpty()) {
-            machine.run.members.remove(machine.run);
+    // ---- what an operator or a fault does -----------------------------------------------------------------------
+
+    void start(Machine machine, Start start) {
+        if (machine.run != null) {
+            return;
         }
-        machine.run = null;
+        if (machine.successor != null) {
+            machine.logs.remove(PartitionId.META);
+            machine.store(machine.successor);
+            machine.successor = null;
+        }
+        trace("%s starts: %s", machine, start);
+        var run = new Run(machine, start);
+        machine.run = run;
+        machine.stoppedBecause = "";
+        after(MILLI, run, () -> tick(run));
+        after(delay(), run, () -> step(run));
+    }
+
+    void kill(Machine machine) {
+        if (machine.run != null) {
+            trace("%s exits", machine);
+            machine.run.endedAt = now;
+            machine.run = null;
+        }
+    }
+
+    void stop(Machine machine, String why) {
+        kill(machine);
+        trace("  because of %s", why);
+        machine.stoppedBecause = why;
+    }
+
+    void restart(Machine machine) {
+        kill(machine);
+        after(delay(), () -> start(machine, Start.NORMAL));
     }
 
     void wipe(Machine machine) {
         kill(machine);
+        trace("%s is wiped", machine);
         machine.topology = Topology.EMPTY;
-        machine.incarnation = "made-at-" + now;
+        machine.successor = null;
+        machine.logs.clear();
+        machine.incarnation = machine.name + "-at-" + now;
     }
 
-    /** Restarts a node with another topology on its disk. */
-    void restartWith(Machine machine, Topology topology) {
-        kill(machine);
-        machine.topology = topology;
-        after(delay(), () -> start(machine, false));
+    void cut(List<Machine> some) {
+        trace("cut off: %s", some.stream().map(machine -> machine.name).toList());
+        cutOff.clear();
+        cutOff.addAll(some);
     }
 
-    static boolean hasData(Machine machine) {
-        return machine.topology
-                .node(new NodeId(machine.name))
-                .filter(node -> node.incarnation().equals(machine.incarnation))
-                .isPresent();
+    /** As {@code FailoverAgent.adopt}. */
+    boolean adopt(Run run, Topology successor) {
+        Machine machine = run.machine;
+        if (machine.successor == null
+                && new Succession(successor).admits(machine.id, machine.incarnation, machine.cluster())) {
+            replace(machine, successor);
+            after(2_000 * MILLI, run, () -> restart(machine));
+        }
+        return machine.successor != null;
+    }
+
+    /** Makes the node's next process start in another cluster. */
+    void replace(Machine machine, Topology successor) {
+        trace("%s adopts %s", machine, successor);
+        promise.replaced(machine, now);
+        machine.successor = successor;
+    }
+
+    /** The cluster that these nodes would force from their disks. */
+    Topology forcedFrom(List<Machine> survivors) {
+        Topology last = survivors.stream()
+                .map(machine -> machine.topology)
+                .max(Comparator.comparing(Topology::epoch))
+                .orElseThrow();
+        var ends = survivors.stream().collect(Collectors.toMap(machine -> machine.id, machine -> machine.ends(false)));
+        var contacts = Set.copyOf(addressesOf(List.copyOf(machines.keySet())));
+        return ForcedTopology.of(new ForcedTopology.Survivors(last, new TreeMap<>(ends), contacts), newClusterId(), 0)
+                .topology();
     }
 
     // ---- the joiner's actions -----------------------------------------------------------------------------------
@@ -167,20 +282,30 @@ final class JoinerWorld {
     }
 
     private void carryOut(Run run, List<JoinerAction> actions) {
-        actions.stream().filter(isIgnored.negate()).forEach(action -> carryOut(run, action));
+        actions.forEach(decided -> bug.performed(decided, run).forEach(action -> carryOut(run, action)));
+        if (!run.isFenced && !run.joiner.state().isFinal()) {
+            promise.unfenced(run);
+        }
     }
 
     private void carryOut(Run run, JoinerAction action) {
         if (action instanceof JoinerAction.Greet greet) {
             send(run, greet.address(), to -> carryOut(to, to.joiner.greeted(greet.greeting(), to.situation())));
         } else if (action instanceof JoinerAction.OfferSuccessor offer) {
-            send(run, offer.address(), to -> adopt(to, offer.topology()));
+            send(run, offer.address(), to -> {
+                if (to.joiner.mayAdopt() && adopt(to, offer.topology())) {
+                    to.joiner.adopted();
+                }
+            });
+        } else if (action instanceof JoinerAction.SetFence fence) {
+            run.isFenced = fence.why().isPresent();
+            trace("%s: %.120s", run.machine.name, fence.why().orElse("the fence is lifted"));
         } else if (action instanceof JoinerAction.Probe probe) {
             after(delay(), run, () -> probe(run, probe.address()));
         } else if (action instanceof JoinerAction.Begin) {
-            after(delay(), run, () -> begin(run));
+            after(delay(), run, () -> pekko.begin(run));
         } else if (action instanceof JoinerAction.Join join) {
-            send(run, join.address(), member -> admit(member, run));
+            send(run, join.address(), member -> pekko.admit(member, run));
         } else if (action instanceof JoinerAction.SlowDown) {
             run.tick = Joiner.TICK_AS_MEMBER;
         } else if (action instanceof JoinerAction.Exit exit) {
@@ -190,93 +315,65 @@ final class JoinerWorld {
     }
 
     private void exit(Machine machine, JoinerAction.Exit exit) {
-        if (exit instanceof JoinerAction.RestartToMerge) {
-            restartWith(machine, machine.topology);
-        } else if (exit instanceof JoinerAction.RestartToForget) {
-            restartWith(machine, Topology.EMPTY);
-        } else if (exit instanceof JoinerAction.RestartToForce) {
-            restartWith(machine, TestClusters.successorOf(machine.topology, List.of(machine.name)));
-        } else {
-            kill(machine);
-            machine.stoppedBecause = exit.toString();
+        if (exit instanceof JoinerAction.Stop) {
+            stop(machine, exit.toString());
+            return;
         }
-    }
-
-    private void adopt(Run run, Topology successor) {
-        var machine = run.machine;
-        if (run.joiner.mayAdopt()
-                && new Succession(successor)
-                        .admits(new NodeId(machine.name), machine.incarnation, machine.topology.clusterId())) {
-            run.joiner.adopted();
-            after(delay(), run, () -> restartWith(machine, successor));
+        restart(machine);
+        trace("  because of %s", exit);
+        if (exit instanceof JoinerAction.RestartToForget) {
+            machine.topology = Topology.EMPTY;
+        } else if (exit instanceof JoinerAction.RestartToForce && machine.successor == null) {
+            replace(machine, forcedFrom(List.of(machine)));
         }
     }
 
     private void probe(Run run, String address) {
         var target = at(address);
-        var port = !areLinked(run.machine.name, target.name)
-                ? Port.UNREACHABLE
-                : target.run == null ? Port.CLOSED : Port.OPEN;
+        var port = !areLinked(run.machine, target) ? Port.UNREACHABLE : target.run == null ? Port.CLOSED : Port.OPEN;
         carryOut(run, run.joiner.probed(address, port, false, run.situation()));
     }
 
-    // ---- the model of Pekko and of the rest of the node ---------------------------------------------------------
+    // ---- the rest of the node -----------------------------------------------------------------------------------
 
-    private static void begin(Run run) {
+    private void step(Run run) {
+        after(STEP, run, () -> step(run));
         if (run.members.isEmpty()) {
-            run.members = new ArrayList<>(List.of(run));
+            run.accompaniedAt = now;
+            return;
+        }
+        pekko.step(run);
+        var reached = pekko.reachedBy(run);
+        if (random.nextInt(4) > 0) {
+            reached.forEach(member -> publish(run, member.published));
+        }
+        invite(run, reached);
+        groups.step(run);
+        groups.orchestrate(run);
+    }
+
+    /** As {@code TopologyGossip}. */
+    void publish(Run run, Topology topology) {
+        if (topology.epoch().isNewerThan(run.published.epoch())) {
+            run.published = topology;
+        }
+        if (topology.epoch().isNewerThan(run.machine.topology.epoch())) {
+            assertThat(run.cluster).as("the cluster of %s", run.machine).isIn("", topology.clusterId());
+            run.cluster = topology.clusterId();
+            run.machine.store(topology);
         }
     }
 
-    private static void admit(Run member, Run run) {
-        if (run.machine.run == run && run.members.isEmpty() && !member.members.isEmpty()) {
-            String own = run.machine.topology.clusterId();
-            // The member may have restarted since it responded.
-            if (own.isEmpty() || own.equals(member.machine.topology.clusterId())) {
-                member.members.add(run);
-                run.members = member.members;
-            }
-        }
-    }
-
-    private void gossipAndInvite(Run run) {
-        var machine = run.machine;
-        var reached = run.members.stream()
-                .map(member -> member.machine)
-                .filter(other -> areLinked(machine.name, other.name))
-                .toList();
-        reached.forEach(other -> offer(machine, other.topology));
-        var topology = machine.topology;
-        long withData = reached.stream()
-                .filter(other -> other.topology.equals(topology) && hasData(other))
-                .count();
-        boolean hasMajority = 2 * withData > topology.nodes().size();
-        if (hasMajority && !hasData(machine)) {
-            var next = topology.toBuilder()
-                    .put(TestClusters.node(machine.name, machine.incarnation))
-                    .build();
-            reached.forEach(other -> offer(other, next));
-        }
+    private void invite(Run run, List<Run> reached) {
+        var topology = run.machine.topology;
+        var present = PekkoModel.nodesOf(reached);
+        boolean hasMajority = 2 * reached.size() > topology.nodes().size();
         for (var node : topology.nodes()) {
-            var absent = machines.get(node.id().value());
-            if (absent != machine && !reached.contains(absent)) {
+            if (node.hasAddress() && !present.contains(node.id())) {
                 var invitation = new IncomingCalls.Invitation(
-                        node.id(),
-                        new NodeId(machine.name),
-                        addressOf(machine.name),
-                        topology.clusterId(),
-                        hasMajority);
-                send(run, addressOf(absent.name), to -> to.calls.invited(invitation));
+                        node.id(), run.machine.id, addressOf(run.machine.name), topology.clusterId(), hasMajority);
+                send(run, node.message().getClusterEndpoint(), to -> to.calls.invited(invitation));
             }
-        }
-        after(400 * MILLI, run, () -> gossipAndInvite(run));
-    }
-
-    private static void offer(Machine machine, Topology topology) {
-        var own = machine.topology;
-        if (topology.epoch().isNewerThan(own.epoch())) {
-            assertThat(own.clusterId()).as("the cluster of %s", machine.name).isIn("", topology.clusterId());
-            machine.topology = topology;
         }
     }
 
@@ -286,14 +383,18 @@ final class JoinerWorld {
         return machines.get(address.substring(0, address.indexOf(':')));
     }
 
-    private boolean areLinked(String one, String other) {
+    boolean areLinked(Machine one, Machine other) {
         return cutOff.contains(one) == cutOff.contains(other);
     }
 
+    boolean reaches(Run run, Run other) {
+        return other.isAlive() && areLinked(run.machine, other.machine);
+    }
+
     /** The message is for the process that has the address now, and is lost if there is none or it is cut off. */
-    private void send(Run from, String address, Consumer<Run> delivery) {
+    void send(Run from, String address, Consumer<Run> delivery) {
         var to = at(address).run;
-        if (to != null && areLinked(from.machine.name, to.machine.name)) {
+        if (to != null && areLinked(from.machine, to.machine)) {
             long at = lastArrivals.merge(from.machine.name + " " + address, now + delay(), Math::max);
             after(at - now, to, () -> delivery.accept(to));
         }
@@ -303,9 +404,9 @@ final class JoinerWorld {
         return (1 + random.nextInt(200)) * MILLI;
     }
 
-    private void after(long nanos, Run run, Runnable ifStillRunning) {
+    void after(long nanos, Run run, Runnable ifStillRunning) {
         after(nanos, () -> {
-            if (run.machine.run == run) {
+            if (run.isAlive()) {
                 ifStillRunning.run();
             }
         });

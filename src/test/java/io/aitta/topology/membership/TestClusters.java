@@ -66,8 +66,13 @@ final class TestClusters {
 
     /** The joiner of a process that starts at the time 1, with this topology in its data directory. */
     static Joiner joiner(String node, Topology topology, List<String> seeds, boolean isToForce) {
+        return joiner(node, topology, seeds, isToForce, true);
+    }
+
+    static Joiner joiner(
+            String node, Topology topology, List<String> seeds, boolean isToForce, boolean waitsForOtherRegions) {
         var lastSeen = topology.nodes().stream()
-                .filter(other -> !other.id().value().equals(node))
+                .filter(other -> other.hasAddress() && !other.id().value().equals(node))
                 .map(other -> other.message().getClusterEndpoint())
                 .toList();
         var settings = new Joiner.Settings(
@@ -78,7 +83,7 @@ final class TestClusters {
                 lastSeen,
                 20_000_000_000L,
                 isToForce,
-                true);
+                waitsForOtherRegions);
         var known = Optional.of(topology).filter(any -> !topology.clusterId().isEmpty());
         return new Joiner(settings, known.map(KnownCluster::of), topology, 1);
     }

@@ -8,9 +8,11 @@ import static io.aitta.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.common.Zones;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.TableOptions;
@@ -144,14 +146,28 @@ class RegionRulesTest {
     // ---- failing over -------------------------------------------------------------------------------------------
 
     @Test
-    void aFailoverNeedsTheLossOfMetasMajorityAndASurvivorInTheRegion() {
+    void aFailoverNeedsALostMajorityAndASurvivorInTheRegion() {
         Topology topology = cluster.topology();
-        assertThat(RegionRules.obstacleToFailover(topology, "west", WEST, cluster.upBut("e1"))
-                        .map(Rejection::reason))
+        assertThat(obstacle(topology, "west", cluster.upBut("e1"), Map.of()).map(Rejection::reason))
                 .contains(ErrorReason.RECOVERY_NOT_NEEDED);
-        assertThat(RegionRules.obstacleToFailover(topology, "east", WEST, WEST).map(Rejection::reason))
+        assertThat(obstacle(topology, "east", WEST, Map.of()).map(Rejection::reason))
                 .contains(ErrorReason.NODE_NOT_UP);
-        assertThat(RegionRules.obstacleToFailover(topology, "west", WEST, WEST)).isEmpty();
+        assertThat(obstacle(topology, "west", WEST, Map.of())).isEmpty();
+    }
+
+    @Test
+    void aRegionThatIsLostDuringAMoveCanBeFailedOverAlthoughMetaHasMoved() {
+        cluster.accept(moveToRegion("west"));
+        var moved = Membership.ofVoters(W1, W2, E1);
+        Topology topology = withLearners().toBuilder()
+                .update(PartitionId.META, meta -> PartitionInfo.bootstrapped(meta.id(), moved.voters()))
+                .build();
+
+        assertThat(obstacle(topology, "west", WEST, Map.of(t(0), end(0, 1, 90))))
+                .isEmpty();
+        var arrived = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, moved));
+        assertThat(obstacle(topology, "west", WEST, arrived).map(Rejection::reason))
+                .contains(ErrorReason.RECOVERY_NOT_NEEDED);
     }
 
     @Test
@@ -159,10 +175,41 @@ class RegionRulesTest {
         var ends = Map.of(t(0), end(0, 1, 90));
         Topology successor = failOver(withLearners(), ends, ends).topology();
 
-        assertThat(RegionRules.obstacleToFailover(successor, "west", Set.of(W2), Set.of(W2))
-                        .map(Rejection::message))
-                .hasValueSatisfying(
-                        message -> assertThat(message).contains("has taken over already, and waits for node w1"));
+        for (NodeId running : WEST) {
+            var survivors = new ForcedTopology.Survivors(successor, Map.of(running, ends), Set.of());
+            assertThat(FailoverRules.obstacle(survivors, "west", Set.of(running), 0))
+                    .map(Rejection::message)
+                    .hasValueSatisfying(message -> assertThat(message).contains("has taken over already, and waits"));
+            assertThat(FailoverRules.obstacle(survivors, "west", Set.of(running), FailoverRules.RESTART_MILLIS))
+                    .isEmpty();
+        }
+    }
+
+    @Test
+    void aFailoverIsDecidedByASurvivorThatFencesTheOthersOrSaysThatThereIsNone() {
+        Topology topology = cluster.topology();
+        assertThat(FailoverRules.inOrderOfAdoption(topology, Set.of(E1, W2)))
+                .extracting(NodeInfo::id)
+                .containsExactly(W2, E1);
+        assertThat(FailoverRules.unfenced(topology, Set.of(W2))).isEmpty();
+        assertThat(FailoverRules.unfenced(topology, Set.of(E1))).containsExactly(id("e2"), id("e3"));
+    }
+
+    @Test
+    void aNodeThatReturnsEmptyAfterAFailoverHasTheZoneThatWasSetForIt() {
+        cluster.accept(AdminRequests.setNodeWeight(E1, 5));
+        Topology successor = failOver(withLearners(), Map.of(), Map.of()).topology();
+        var empty = NodeInfo.unregistered(E1, "empty", "e1", 1, 2, 3, Zones.DEFAULT, 1);
+        var moved = NodeInfo.unregistered(E1, "empty", "e1", 1, 2, 3, "west", 1);
+
+        Topology returned = Topologies.after(successor, new RegisterNode(empty));
+        assertThat(returned.zoneOf(E1)).isEqualTo("east.a");
+        assertThat(returned.node(E1).orElseThrow().weight()).isEqualTo(5);
+        assertThat(Topologies.changes(returned, new RegisterNode(empty)))
+                .as("at its next start")
+                .isEmpty();
+        assertThat(Topologies.after(successor, new RegisterNode(moved)).zoneOf(E1))
+                .isEqualTo("west");
     }
 
     @Test
@@ -219,14 +266,19 @@ class RegionRulesTest {
     }
 
     @Test
-    void theVotersRegionStartsOnlyAfterContactWithARegionThatMayHaveReplacedIt() {
-        assertThat(new Regions(cluster.topology()).silentRegions(E1, Set.of()))
-                .as("west has no replicas yet")
-                .isEmpty();
-        var regions = new Regions(withLearners());
-        assertThat(regions.silentRegions(E1, cluster.upBut("w1", "w2"))).containsExactly("west");
-        assertThat(regions.silentRegions(E1, Set.of(W2))).isEmpty();
-        assertThat(regions.silentRegions(W1, Set.of())).isEmpty();
+    void onlyTheNodesOfTheVotersRegionDoNotSuspectEachOtherOfAFailover() {
+        var regions = new Regions(cluster.topology());
+        assertThat(regions.possibleSuccessors(E1)).containsExactly(W1, W2);
+        assertThat(regions.possibleSuccessors(W1)).isEqualTo(cluster.upBut("w1"));
+        cluster.accept(SetPlacementRequest.newBuilder().setAnywhere(true).build());
+        assertThat(new Regions(cluster.topology()).possibleSuccessors(W1)).isEmpty();
+    }
+
+    /** @param ends the replicas of each survivor */
+    private static Optional<Rejection> obstacle(
+            Topology last, String region, Set<NodeId> survivors, Map<PartitionId, ReplicaEnd> ends) {
+        var all = new ForcedTopology.Survivors(last, Maps.asMap(survivors, node -> ends), Set.of());
+        return FailoverRules.obstacle(all, region, survivors, 0);
     }
 
     private void create(String table) {

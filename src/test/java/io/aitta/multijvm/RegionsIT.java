@@ -56,10 +56,12 @@ class RegionsIT {
             west.forEach(NodeProcess::kill);
             assertThat(nearLearner.call("GET", "kept")).as("a read within east").isEqualTo("before");
         }
-        Await.until(
-                "east has noticed the loss",
-                LIMIT,
-                () -> shell.runLine("region failover east --dry-run").status() == 0);
+        // A node that restarts now cannot join, and starts no replica. It must be a survivor nevertheless.
+        east.get(1).kill();
+        cluster.begin(east.get(1), cluster.nodes(), "aitta.node.zone=east");
+        Await.until("east has noticed the loss", LIMIT, () -> shell.runLine("region failover east --dry-run")
+                .out()
+                .contains("surviving nodes: n1, n2"));
         String report = succeed(shell, "region failover east --yes-i-accept-loss");
         stage.say("%s", report);
         assertThat(report).contains("surviving nodes: n1, n2", "any write after 2", "region east accepts writes");

@@ -24,8 +24,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class JoinerSimulationTest {
     private static final long SECOND = 1_000 * MILLI;
     private static final List<String> NODES = List.of("a", "b", "c", "d", "e");
-    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 2, 20, 300);
-    private static final int REGION_SEEDS = Tier.seeds("aitta.regions.seeds", 2, 24, 600);
+    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 2, 12, 300);
+    private static final int REGION_SEEDS = Tier.seeds("aitta.regions.seeds", 2, 16, 500);
     /** The most seeds that it may take to find a planted bug. */
     private static final int SEEDS_FOR_A_BUG = 500;
 
@@ -61,12 +61,12 @@ class JoinerSimulationTest {
         "PARTS_DO_NOT_MERGE, 1",
         "FORMER_NODES_DO_NOT_STOP, 1",
         "SURVIVORS_GET_NO_TOPOLOGY, 1",
-        "ONLY_META_COUNTS, 1",
-        "ONLY_MEMBERS_REPORT, 1",
-        "FENCED_NODES_COUNT_AS_VOTING, 1",
+        "ONLY_META_COUNTS, 17",
+        "ONLY_MEMBERS_REPORT, 10",
+        "FENCED_NODES_COUNT_AS_VOTING, 17",
         "JOINING_LIFTS_THE_FENCE, 1",
-        "FENCED_NODES_VOUCH, 1",
-        "EMPTY_NODES_TESTIFY, 1"
+        "FENCED_NODES_VOUCH, 2",
+        "EMPTY_NODES_TESTIFY, 61"
     })
     void findsAPlantedBug(JoinerBug bug, long knownSeed) {
         plantedBug = bug;

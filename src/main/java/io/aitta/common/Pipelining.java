@@ -1,11 +1,14 @@
 package io.aitta.common;
 
+import java.util.function.LongSupplier;
+
 /**
  * Decides whether a sender of batches may send the next one before the earlier ones have their responses.
  *
  * <p>The cost of a batch hardly depends on its size. So within a data center it is best to have one batch in flight, and to
- * collect the next one meanwhile. Over a long distance, a write would then wait for up to one more round trip. Load makes many
- * round trips slow, but only distance makes all of them slow, so batches overlap while no recent round trip was fast.
+ * collect the next one meanwhile. Over a long distance, a write would then wait for up to one more round trip, so batches overlap.
+ * Only the network's round-trip time decides that, never the time of a commit. If commits are slow because of a disk or the
+ * load, overlapping adds more, smaller batches to the bottleneck, and each batch that is cut short voids those behind it.
  *
  * <p>Thread-safe. Times are in nanoseconds of one monotonic clock.
  */
@@ -20,47 +23,31 @@ public final class Pipelining {
 
     private static final int PACED_BATCHES_PER_ROUND_TRIP = 16;
 
-    /** A round trip that takes at least this long counts as slow. */
-    private static final long SLOW_NANOS = 10_000_000;
+    /** Batches overlap if the network's round trip takes at least this long. */
+    private static final long DISTANT_NANOS = 10_000_000;
 
-    /** Batches overlap after this many slow round trips in a row, if no round trip was fast for {@link #MEMORY_NANOS}. */
-    private static final int MIN_SLOW_ROUND_TRIPS = 8;
+    /** The round-trip time is looked up at most this often, because a busy sender has thousands of batches a second. */
+    private static final long REFRESH_NANOS = 100_000_000;
 
-    private static final long MEMORY_NANOS = 10_000_000_000L;
+    private final LongSupplier network;
 
-    private int slowRoundTrips;
-    private boolean hadFastRoundTrip;
-    private long lastFastAtNanos;
-    private long lastRoundTripNanos;
+    private boolean hasSent;
+    private long roundTripNanos;
+    private long refreshedAtNanos;
     private long lastSentAtNanos;
 
+    /** @param network supplies the network's round-trip time to the nodes that a batch waits for; 0 if it is not known */
+    public Pipelining(LongSupplier network) {
+        this.network = network;
+    }
+
     public synchronized void sent(long nowNanos) {
-        lastSentAtNanos = nowNanos;
-    }
-
-    /** Reports that a batch was committed. */
-    public void completed(long sentAtNanos, long nowNanos) {
-        completed(sentAtNanos, sentAtNanos, nowNanos);
-    }
-
-    /**
-     * Reports that a batch was committed, which the sender has also written to its own disk. A round trip that was hardly longer
-     * than that write counts against overlapping: a primary takes no acknowledgement while it writes the next batch, so
-     * overlapping would only delay each commit by another fsync.
-     *
-     * @param writtenAtNanos when the batch was durable at the sender
-     */
-    public synchronized void completed(long sentAtNanos, long writtenAtNanos, long nowNanos) {
-        lastRoundTripNanos = nowNanos - sentAtNanos;
-        if (lastRoundTripNanos < SLOW_NANOS) {
-            slowRoundTrips = 0;
-            hadFastRoundTrip = true;
-            lastFastAtNanos = nowNanos;
-        } else if (nowNanos - writtenAtNanos < SLOW_NANOS) {
-            slowRoundTrips = Math.max(0, slowRoundTrips - 1);
-        } else if (slowRoundTrips < MIN_SLOW_ROUND_TRIPS) {
-            slowRoundTrips++;
+        if (!hasSent || nowNanos - refreshedAtNanos >= REFRESH_NANOS) {
+            roundTripNanos = network.getAsLong();
+            refreshedAtNanos = nowNanos;
         }
+        hasSent = true;
+        lastSentAtNanos = nowNanos;
     }
 
     /**
@@ -69,9 +56,7 @@ public final class Pipelining {
      * @param inFlight the number of batches without a response, at least 1
      */
     public synchronized boolean allowsAnother(long inFlight, long nowNanos) {
-        boolean isDistant = slowRoundTrips == MIN_SLOW_ROUND_TRIPS
-                && !(hadFastRoundTrip && nowNanos - lastFastAtNanos < MEMORY_NANOS);
-        boolean isDue = nowNanos - lastSentAtNanos >= lastRoundTripNanos / PACED_BATCHES_PER_ROUND_TRIP;
-        return isDistant && inFlight < (isDue ? MAX_IN_FLIGHT : UNPACED_IN_FLIGHT);
+        boolean isDue = nowNanos - lastSentAtNanos >= roundTripNanos / PACED_BATCHES_PER_ROUND_TRIP;
+        return roundTripNanos >= DISTANT_NANOS && inFlight < (isDue ? MAX_IN_FLIGHT : UNPACED_IN_FLIGHT);
     }
 }

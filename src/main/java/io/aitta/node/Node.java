@@ -716,6 +716,7 @@ final class Node implements AutoCloseable {
         redis.ifPresent(meters::ofRedis);
         meters.ofCertificates(security::certificates);
         meters.ofReplicas(replicas);
+        meters.ofLanes(replicas.resources().counters());
         meters.ofRetention(replicas);
         meters.ofHeap(replicas.resources().heap());
         meters.ofTopology(view);

@@ -14,6 +14,7 @@ import io.aitta.health.Fault;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Table;
@@ -31,6 +32,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -187,6 +189,16 @@ final class NodeMeters {
                 length,
                 "work",
                 work);
+    }
+
+    /** The batches that this node's lanes send to distant primaries. */
+    void ofLanes(ReplicaCounters counters) {
+        FunctionCounter.builder("aitta.batches.overlapped", counters.batchesOverlapped(), LongAdder::sum)
+                .description("Batches of writes that this node has sent before the previous one had its outcomes")
+                .register(registry);
+        FunctionCounter.builder("aitta.batches.voided", counters.batchesVoided(), LongAdder::sum)
+                .description("Overlapping batches that had no effect, and whose writes were sent again")
+                .register(registry);
     }
 
     /** The disk space for the binlogs of tables, as of the last checkpoint. */

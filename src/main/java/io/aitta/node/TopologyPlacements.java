@@ -162,6 +162,11 @@ final class TopologyPlacements implements Placements {
     }
 
     @Override
+    public List<NodeId> votersOf(PartitionId partition) {
+        return topology.get().partition(partition).map(PartitionInfo::voters).orElse(List.of());
+    }
+
+    @Override
     public List<PartitionInfo> siblingsOf(PartitionId partition) {
         return siblingsIn(topology.get(), partition);
     }

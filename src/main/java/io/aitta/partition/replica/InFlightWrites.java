@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.Pipelining;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
 import io.aitta.metrics.ReplicaMetrics;
@@ -38,7 +37,6 @@ public final class InFlightWrites {
 
     private final LongSupplier nanos;
     private final ReplicaMetrics metrics;
-    private final Pipelining pipelining;
     private final TreeMap<LogIndex, Batch> batches = new TreeMap<>();
     /** The writes that {@code RaftNode} is being asked to append to the log; empty most of the time. */
     private List<Evaluated> proposed = List.of();
@@ -48,12 +46,8 @@ public final class InFlightWrites {
     private long applyingNanos;
     private long begun;
 
-    /**
-     * @param nanos the monotonic clock
-     * @param pipelining is told how long each batch has taken to commit
-     */
-    InFlightWrites(LongSupplier nanos, ReplicaMetrics metrics, Pipelining pipelining) {
-        this.pipelining = pipelining;
+    /** @param nanos the monotonic clock */
+    InFlightWrites(LongSupplier nanos, ReplicaMetrics metrics) {
         this.nanos = nanos;
         this.metrics = metrics;
     }
@@ -132,9 +126,6 @@ public final class InFlightWrites {
         var batch = batches.get(index);
         if (batch != null && batch.term().equals(term)) {
             batches.remove(index);
-            if (!batch.writes().isEmpty()) {
-                pipelining.completed(batch.proposedNanos(), batch.acceptedNanos(), applyingNanos);
-            }
             var stages = stages(batch);
             batch.writes().forEach(write -> write.respond(index.value(), stages));
         } else if (batch != null) {

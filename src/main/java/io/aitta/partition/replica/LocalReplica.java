@@ -68,7 +68,7 @@ public final class LocalReplica implements SnapshotSource {
     final ElectionQueue.Ticket electionTicket;
 
     /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
-    final Pipelining pipelining = new Pipelining();
+    final Pipelining pipelining = new Pipelining(this::roundTripToMajorityNanos);
 
     /** Slows down writes so that a learner can catch up, when the orchestrator asks for that. */
     final WriteThrottle throttle = new WriteThrottle();
@@ -212,6 +212,13 @@ public final class LocalReplica implements SnapshotSource {
     /** The hash slots that this replica owns according to its store. During a split, the topology may differ. */
     public SlotRange slots() {
         return SlotRanges.of(store.applyState());
+    }
+
+    private long roundTripToMajorityNanos() {
+        var now = progress.raft();
+        return now == null
+                ? 0
+                : resources.roundTrips().nanosToMajority(now.membership().voters());
     }
 
     /** The learner for which this primary slows down writes; empty if writes are not throttled. */

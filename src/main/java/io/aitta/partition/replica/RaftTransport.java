@@ -52,6 +52,7 @@ public final class RaftTransport {
         var transport = new RaftTransport(health.self(), replicas, health::nodes, connections::send);
         health.onNodeChanged(node -> {
             replicas.clock().retain(health.nodes());
+            replicas.resources().roundTrips().retain(health.nodes());
             if (!node.equals(health.self())) {
                 replicas.tellReachability(node, health.isReachable(node));
             }
@@ -112,9 +113,10 @@ public final class RaftTransport {
 
     private void sendBatch(NodeId to, List<Envelope> envelopes) {
         long millis = replicas.clock().ownMillis();
-        network.accept(
-                to,
-                new MessageBatch(self, to, millis, replicas.resources().disks().of(self), List.copyOf(envelopes)));
+        long nanos = replicas.clock().nanos();
+        long echo = replicas.resources().roundTrips().echoFor(to, nanos);
+        var space = replicas.resources().disks().of(self);
+        network.accept(to, new MessageBatch(self, to, millis, nanos, echo, space, List.copyOf(envelopes)));
     }
 
     /** Delivers a batch from another node to the local replicas. */
@@ -123,6 +125,7 @@ public final class RaftTransport {
             LOG.warn("Messages from {} for {} arrived at {}", batch.from(), batch.to(), self);
             return;
         }
+        replicas.resources().roundTrips().heard(batch, replicas.clock().nanos());
         replicas.clock().heard(batch.from(), batch.sentMillis());
         replicas.resources().disks().heard(batch.from(), batch.space());
         Round.run(() -> {

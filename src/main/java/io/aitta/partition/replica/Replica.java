@@ -398,8 +398,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     // ---- starting and stopping the log -------------------------------------------------------------------------
 
     private void startLog() {
-        inFlight = new InFlightWrites(
-                replicaContext.replicas().clock()::nanos, replicaContext.metrics(), local.pipelining);
+        inFlight = new InFlightWrites(replicaContext.replicas().clock()::nanos, replicaContext.metrics());
         requests.onLogStarted();
         endedTransferNanos = 0;
         var log = getContext()

@@ -72,8 +72,9 @@ final class Lane {
         this.open = new OpenWrites(table, partition);
         this.deadlines = new LaneDeadlines(open);
         this.waiters = new LaneWaiters(this, table, aborted == null ? null : aborted.waiters);
-        this.window =
-                aborted == null ? new LaneWindow(table.node.clock, table.node.newId()) : aborted.window.successor();
+        this.window = aborted == null
+                ? new LaneWindow(table.node.clock, table.node.pipeliningFor(partition), table.node.newId())
+                : aborted.window.successor();
     }
 
     void add(QueuedWrite write) {
@@ -115,7 +116,11 @@ final class Lane {
             long now = table.node.clock.nanos();
             queue.fill(next, write -> prepare(write, now));
             if (!next.isEmpty()) {
-                attempt(window.append(next));
+                var batch = window.append(next);
+                if (batch.hasOverlapped) {
+                    table.node.counters.batchesOverlapped().increment();
+                }
+                attempt(batch);
             }
         }
     }
@@ -143,7 +148,7 @@ final class Lane {
                 batch.tags,
                 LaneDeadlines.ofAttempt(batch, now));
         table.later(() -> table.node.sender.send(
-                attempt, replies -> table.change(this, () -> onResponse(batch, isConditional, now, replies))));
+                attempt, replies -> table.change(this, () -> onResponse(batch, isConditional, replies))));
     }
 
     // ---- delays -------------------------------------------------------------------------------------------------
@@ -185,7 +190,11 @@ final class Lane {
      */
     private void requeueBatchesFrom(int position, WriteDelay delay) {
         while (window.size() > position) {
-            Lists.reverse(window.dissolveLast()).forEach(write -> requeueUnwritten(write, delay));
+            var dissolved = window.dissolveLast();
+            if (dissolved.hasOverlapped) {
+                table.node.counters.batchesVoided().increment();
+            }
+            Lists.reverse(dissolved.writes).forEach(write -> requeueUnwritten(write, delay));
         }
     }
 
@@ -209,7 +218,7 @@ final class Lane {
      * @param wasConditional whether an earlier batch was outstanding when this attempt was sent
      * @param replies see {@link Lanes.Sender#send}
      */
-    private void onResponse(LaneBatch batch, boolean wasConditional, long sentAtNanos, List<WriteReply> replies) {
+    private void onResponse(LaneBatch batch, boolean wasConditional, List<WriteReply> replies) {
         int position = window.positionOf(batch);
         if (position < 0) {
             // The batch's writes have returned to the queue with those of an earlier batch, or the lane has ended.
@@ -231,9 +240,6 @@ final class Lane {
             }
         } else {
             batch.onOutcomes(replies);
-            if (!batch.isFast()) {
-                window.onCommitted(sentAtNanos);
-            }
             advance();
         }
         table.markReady(this);

@@ -120,6 +120,9 @@ final class LaneBatch {
     /** For each operation, its connection and whether it may be deferred; see {@link Deferral#tag}. */
     final List<Integer> tags;
 
+    /** Whether an earlier batch was outstanding when this one was first sent. */
+    boolean hasOverlapped;
+
     /** Whether one of the writes has a script, which may keep the primary busy beyond the deadlines. */
     final boolean hasScript;
 

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LaneWindow implements Iterable<LaneBatch> {
     private final NodeClock clock;
-    private final Pipelining pipelining = new Pipelining();
+    private final Pipelining pipelining;
 
     /**
      * Invariant: the batches belong to {@link #session}, and their sequence numbers are consecutive. There are at most
@@ -32,12 +32,13 @@ final class LaneWindow implements Iterable<LaneBatch> {
     /** The newest sequence number that the session has used. No number is used for two batches. */
     private long lastSequence;
 
-    LaneWindow(NodeClock clock, ByteString clientId) {
-        this(clock, newSession(clientId, clock.millis()), 0);
+    LaneWindow(NodeClock clock, Pipelining pipelining, ByteString clientId) {
+        this(clock, pipelining, newSession(clientId, clock.millis()), 0);
     }
 
-    private LaneWindow(NodeClock clock, SessionStamp session, long lastSequence) {
+    private LaneWindow(NodeClock clock, Pipelining pipelining, SessionStamp session, long lastSequence) {
         this.clock = clock;
+        this.pipelining = pipelining;
         this.session = session;
         this.lastSequence = lastSequence;
     }
@@ -54,7 +55,7 @@ final class LaneWindow implements Iterable<LaneBatch> {
      * this window's batches, so those cannot take effect after later writes.
      */
     LaneWindow successor() {
-        return new LaneWindow(clock, session, lastSequence);
+        return new LaneWindow(clock, pipelining, session, lastSequence);
     }
 
     /**
@@ -115,6 +116,7 @@ final class LaneWindow implements Iterable<LaneBatch> {
         }
         var batch = new LaneBatch(built, ++lastSequence, isBehindScript);
         if (!batches.isEmpty()) {
+            batch.hasOverlapped = true;
             long expected = first().sequence + batches.size();
             Invariant.check(batch.sequence == expected, "batch %d is sent instead of %d", batch.sequence, expected);
             Invariant.check(batches.size() < Pipelining.MAX_IN_FLIGHT, "too many batches are outstanding");
@@ -136,11 +138,6 @@ final class LaneWindow implements Iterable<LaneBatch> {
                 .build();
     }
 
-    /** Reports that an attempt has been committed, which measures the round trip. */
-    void onCommitted(long sentAtNanos) {
-        pipelining.completed(sentAtNanos, clock.nanos());
-    }
-
     /**
      * Removes and returns the oldest batch if it is finished: it has its outcomes, or it is in doubt and none of its
      * writes is needed any more. Otherwise returns null.
@@ -155,11 +152,11 @@ final class LaneWindow implements Iterable<LaneBatch> {
         return batches.remove(0);
     }
 
-    /** Removes the newest batch, and returns its writes so that they can join other batches. */
-    List<QueuedWrite> dissolveLast() {
+    /** Removes the newest batch, and returns it so that its writes can join other batches. */
+    LaneBatch dissolveLast() {
         var last = batches.remove(batches.size() - 1);
         Invariant.check(last.mayBeDissolved(), "a conditional batch has taken effect before an earlier write");
-        return last.writes;
+        return last;
     }
 
     /** Forgets all batches. Their responses are then ignored. */

@@ -4,6 +4,7 @@ import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Pipelining;
 import io.aitta.common.round.Round;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
@@ -12,6 +13,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.SessionStamp;
 import java.nio.charset.StandardCharsets;
@@ -20,6 +22,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,6 +70,10 @@ final class Lanes {
     final NodeClock clock;
     final Placements placements;
     final Sender sender;
+    final ReplicaCounters counters;
+
+    /** For a partition, the network's part of the time that a batch takes to commit, in nanoseconds. */
+    private final ToLongFunction<PartitionId> roundTrips;
 
     /** Schedules a call of {@link #sweep}, unless one is scheduled already. */
     final Runnable sweepSoon;
@@ -84,12 +91,16 @@ final class Lanes {
             NodeClock clock,
             Placements placements,
             Sender sender,
+            ToLongFunction<PartitionId> roundTrips,
+            ReplicaCounters counters,
             Runnable sweepSoon,
             Consumer<RuntimeException> onBug) {
         this.self = self;
         this.clock = clock;
         this.placements = placements;
         this.sender = sender;
+        this.roundTrips = roundTrips;
+        this.counters = counters;
         this.sweepSoon = sweepSoon;
         this.onBug = onBug;
     }
@@ -142,6 +153,10 @@ final class Lanes {
         if (table != null) {
             table.change(() -> table.lane(partition.partition()).onNotice(connection));
         }
+    }
+
+    Pipelining pipeliningFor(PartitionId partition) {
+        return new Pipelining(() -> roundTrips.applyAsLong(partition));
     }
 
     private TableLanes tableOf(Write write) {

@@ -133,7 +133,15 @@ public final class PartitionRouter implements PartitionAccess {
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
-        this.lanes = new Lanes(self, replicas.clock(), placements, this::sendWrite, this::sweepSoon, onLaneBug);
+        this.lanes = new Lanes(
+                self,
+                replicas.clock(),
+                placements,
+                this::sendWrite,
+                this::roundTripNanos,
+                replicas.resources().counters(),
+                this::sweepSoon,
+                onLaneBug);
         replicas.onLost(this::nodeLost);
     }
 
@@ -198,6 +206,16 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer) {
         return lanes.await(command, deadlineNanos, observer);
+    }
+
+    /**
+     * The longer of a batch's two round trips: to the primary, and from there to a majority. The second matters only if the
+     * primary is near, and then the voters are about as far from this node as from the primary.
+     */
+    private long roundTripNanos(PartitionId partition) {
+        var roundTrips = replicas.resources().roundTrips();
+        long toPrimary = route(partition).map(roundTrips::nanosTo).orElse(0L);
+        return Math.max(toPrimary, roundTrips.nanosToMajority(placements.votersOf(partition)));
     }
 
     private void sendWrite(Lanes.Attempt attempt, Consumer<List<WriteReply>> then) {

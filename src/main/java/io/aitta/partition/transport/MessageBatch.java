@@ -12,9 +12,19 @@ import java.util.List;
  * The Raft messages that one node sends to another at one time, for any partitions. {@link PeerCodec} encodes it.
  *
  * @param sentMillis the sender's own wall clock, in Unix milliseconds
+ * @param sentNanos the sender's monotonic clock; 0 if the sender does not measure {@link RoundTrips}
+ * @param echoNanos the {@code sentNanos} of the last batch that the sender has received from the receiver, plus the time
+ *     since that batch arrived; 0 if there is none
  * @param space the free space on the sender's disks
  */
-public record MessageBatch(NodeId from, NodeId to, long sentMillis, DiskSpace space, List<Envelope> envelopes) {
+public record MessageBatch(
+        NodeId from,
+        NodeId to,
+        long sentMillis,
+        long sentNanos,
+        long echoNanos,
+        DiskSpace space,
+        List<Envelope> envelopes) {
     /** The maximum size of a message without entries. */
     static final int ENVELOPE_BYTES = 256;
 

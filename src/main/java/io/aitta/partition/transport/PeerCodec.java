@@ -45,6 +45,8 @@ public final class PeerCodec {
                 .setFromNode(batch.from().value())
                 .setToNode(batch.to().value())
                 .setSentMillis(batch.sentMillis())
+                .setSentNanos(batch.sentNanos())
+                .setEchoNanos(batch.echoNanos())
                 .setSpace(PeerBatchRecord.DiskSpace.valueOf(batch.space().name()));
         for (var next : batch.envelopes()) {
             record.addEnvelopes(PeerEnvelope.newBuilder()
@@ -81,6 +83,8 @@ public final class PeerCodec {
                 new NodeId(record.getFromNode()),
                 new NodeId(record.getToNode()),
                 record.getSentMillis(),
+                record.getSentNanos(),
+                record.getEchoNanos(),
                 record.getSpace() == PeerBatchRecord.DiskSpace.UNRECOGNIZED
                         ? DiskSpace.ENOUGH
                         : DiskSpace.valueOf(record.getSpace().name()),

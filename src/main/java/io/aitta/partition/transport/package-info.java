@@ -31,6 +31,7 @@
  *   <li>Which connection a message between nodes takes, and how many may wait: {@code DataConnections},
  *       {@code ChannelMemory}, {@code SendQueues}.
  *   <li>Which frames the cluster port accepts: {@code TcpFraming}, which replaces a class of Pekko.
+ *   <li>How far away another node is: {@code RoundTrips}.
  *   <li>The time by which keys expire: {@code NodeClock}, {@code Evaluator}.
  * </ul>
  */

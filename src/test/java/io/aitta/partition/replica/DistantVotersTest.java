@@ -9,6 +9,7 @@ import io.aitta.common.NodeId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,10 +38,13 @@ class DistantVotersTest {
     private ShellWorld world;
 
     @BeforeEach
-    void start() {
+    void createWorld() {
         world = new ShellWorld(1, ShellBug.NONE, directory, event -> {});
-        world.distanceNanos = MILLISECONDS.toNanos(ROUND_TRIP_MILLIS) / 2;
         world.checkpointInterval = Duration.ofMinutes(1);
+    }
+
+    private void start(long roundTripMillis) {
+        world.distanceNanos = MILLISECONDS.toNanos(roundTripMillis) / 2;
         world.startQuietly();
         pass(2_000);
         assertThat(world.primary().orElseThrow().id).isEqualTo(new NodeId("n1"));
@@ -53,30 +57,48 @@ class DistantVotersTest {
 
     @Test
     void aWriteDoesNotWaitForTheRoundTripOfEarlierOnes() {
+        start(ROUND_TRIP_MILLIS);
         assertThat(latenciesThrough("n1")).allMatch(millis -> millis <= ROUND_TRIP_MILLIS + OVERHEAD_MILLIS);
     }
 
     @Test
     void aForwardedWriteAddsOnlyTheRoundTripToThePrimary() {
+        start(ROUND_TRIP_MILLIS);
         assertThat(latenciesThrough("n2")).allMatch(millis -> millis <= 2 * ROUND_TRIP_MILLIS + OVERHEAD_MILLIS);
+        assertThat(countersOf("n2").batchesOverlapped().sum()).isGreaterThan(WRITES);
+        assertThat(countersOf("n2").batchesVoided().sum()).isZero();
     }
 
     /** The entries arrive faster than a secondary could write them one by one. */
     @Test
     void entriesDoNotPileUpAtSecondariesWithSlowDisks() {
-        replaceDistanceBySlowDisks(15, "n2", "n3");
+        startWithSlowDisks(15, "n2", "n3");
         assertThat(latenciesThrough("n1")).allMatch(millis -> millis <= 2 * (15 + OVERHEAD_MILLIS));
     }
 
     /** A primary that overlapped its entries would take each acknowledgement only after its next fsync. */
     @Test
     void slowDisksAreNotMistakenForDistance() {
-        replaceDistanceBySlowDisks(30, "n1", "n2", "n3");
+        startWithSlowDisks(30, "n1", "n2", "n3");
         assertThat(latenciesThrough("n1")).allMatch(millis -> millis <= 2 * (30 + OVERHEAD_MILLIS));
+        assertThat(countersOf("n1").batchesOverlapped().sum()).isZero();
     }
 
-    private void replaceDistanceBySlowDisks(long fsyncMillis, String... nodes) {
-        world.distanceNanos = 0;
+    @Test
+    void busyProcessorsAreNotMistakenForDistance() {
+        start(0);
+        world.starvationNanos = MILLISECONDS.toNanos(1);
+        latenciesThrough("n2");
+        assertThat(countersOf("n2").batchesOverlapped().sum()).isZero();
+    }
+
+    private ReplicaCounters countersOf(String node) {
+        var process = world.node(new NodeId(node)).process().orElseThrow();
+        return process.replicas.resources().counters();
+    }
+
+    private void startWithSlowDisks(long fsyncMillis, String... nodes) {
+        start(0);
         for (String node : nodes) {
             world.node(new NodeId(node)).disk().slowDown(MILLISECONDS.toNanos(fsyncMillis));
         }

@@ -4,7 +4,6 @@ import static io.aitta.partition.replica.FakeStore.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.common.Pipelining;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -26,8 +25,7 @@ class InFlightWritesTest {
 
     private final TestProbe<Replica.Response> here = KIT.createTestProbe();
     private final TestProbe<Replica.Response> there = KIT.createTestProbe();
-    private final InFlightWrites inFlight =
-            new InFlightWrites(System::nanoTime, ReplicaMetrics.none(), new Pipelining());
+    private final InFlightWrites inFlight = new InFlightWrites(System::nanoTime, ReplicaMetrics.none());
 
     @AfterAll
     static void stop() {

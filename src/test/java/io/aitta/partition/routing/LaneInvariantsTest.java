@@ -16,6 +16,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -44,6 +45,8 @@ class LaneInvariantsTest {
     }
 
     private long nowNanos;
+    private long roundTripNanos;
+    private final ReplicaCounters counters = new ReplicaCounters();
     private final NodeClock clock = new NodeClock(() -> 1_000, () -> nowNanos);
     private final ArrayDeque<Sent> sent = new ArrayDeque<>();
     private final List<RuntimeException> bugs = new ArrayList<>();
@@ -52,6 +55,8 @@ class LaneInvariantsTest {
             clock,
             new LaneNode(new LaneWorld(1, LaneBug.NONE, false), "only-for-its-topology"),
             (attempt, then) -> sent.add(new Sent(attempt, then)),
+            partition -> roundTripNanos,
+            counters,
             () -> {},
             bugs::add);
 
@@ -148,6 +153,21 @@ class LaneInvariantsTest {
     }
 
     @Test
+    void overlappingAndVoidedBatchesAreCounted() {
+        makePrimaryDistant();
+        write(FIRST);
+        write(FIRST);
+        write(FIRST);
+        sent.remove().respond(DONE);
+        assertThat(counters.batchesVoided().sum()).isZero();
+
+        sent.remove().respond(new Rejection(ErrorReason.OVERLOADED, "the queue is full"));
+
+        assertThat(counters.batchesOverlapped().sum()).isEqualTo(2);
+        assertThat(counters.batchesVoided().sum()).isEqualTo(2);
+    }
+
+    @Test
     void aSecondResponseToOneAttemptIsNoticed() {
         makePrimaryDistant();
         write(FIRST);
@@ -186,7 +206,7 @@ class LaneInvariantsTest {
 
     @Test
     void theSequenceNumbersOfAWindowHaveNoGapAndOneSession() {
-        var window = new LaneWindow(clock, ByteString.copyFromUtf8("id"));
+        var window = new LaneWindow(clock, lanes.pipeliningFor(FIRST), ByteString.copyFromUtf8("id"));
         var batch = new LaneBatch.Builder(false);
         batch.add(queued(new CompletableFuture<>()));
         window.append(batch);
@@ -202,13 +222,9 @@ class LaneInvariantsTest {
         assertThat(bugs.get(0)).isInstanceOf(Invariant.Broken.class).hasMessageContaining(what);
     }
 
-    /** After a few slow round trips, the lane sends conditional batches. */
+    /** Makes the lane send conditional batches. */
     private void makePrimaryDistant() {
-        for (int i = 0; i < 10; i++) {
-            write(FIRST);
-            nowNanos += 50 * MILLI;
-            sent.remove().respond(DONE);
-        }
+        roundTripNanos = 50 * MILLI;
     }
 
     private CompletableFuture<WriteReply> write(PartitionId partition) {

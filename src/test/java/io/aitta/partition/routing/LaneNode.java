@@ -17,6 +17,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.routing.LaneLedger.Call;
 import io.aitta.partition.routing.LaneLedger.Item;
 import io.aitta.partition.routing.LaneLedger.Kind;
@@ -63,9 +64,22 @@ final class LaneNode implements Placements {
         this.world = world;
         this.name = name;
         var clock = new NodeClock(world::nowMillis, world.time::nanos);
-        this.lanes = new Lanes(new NodeId(name), clock, this, this::send, this::sweepSoon, this::onBug);
+        this.lanes = new Lanes(
+                new NodeId(name),
+                clock,
+                this,
+                this::send,
+                this::roundTripNanos,
+                new ReplicaCounters(),
+                this::sweepSoon,
+                this::onBug);
         learn();
         world.within(50, this::sweep);
+    }
+
+    /** The distance is not known in every eighth second, so overlapping also begins and ends while batches are in flight. */
+    private long roundTripNanos(PartitionId partition) {
+        return world.time.nanos() / (1_000 * MILLI) % 8 == 7 ? 0 : 2 * world.distanceNanos;
     }
 
     private void onBug(RuntimeException bug) {

@@ -24,7 +24,7 @@ public final class WireSizes {
     }
 
     public static int of(NodeId from, NodeId to, List<MessageBatch.Envelope> envelopes) {
-        var batch = new MessageBatch(from, to, WALL_MILLIS, DiskSpace.ENOUGH, envelopes);
+        var batch = new MessageBatch(from, to, WALL_MILLIS, 1, 1, DiskSpace.ENOUGH, envelopes);
         return size(out -> PeerFrames.write(out, PeerFrames.Type.BATCH, PeerCodec.encode(batch)));
     }
 

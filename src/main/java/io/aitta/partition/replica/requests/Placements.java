@@ -41,6 +41,11 @@ public interface Placements {
     /** The nodes that hold the partition; empty if there is no such partition, or none is known yet. */
     List<NodeId> holdersOf(PartitionId partition);
 
+    /** Those of {@link #holdersOf} that vote. */
+    default List<NodeId> votersOf(PartitionId partition) {
+        return holdersOf(partition);
+    }
+
     /** All partitions of the partition's table in the newest topology, by id; empty if the table is not known. */
     default List<PartitionInfo> siblingsOf(PartitionId partition) {
         return List.of();

@@ -14,6 +14,7 @@ import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.partition.transport.RoundTrips;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.DiskLatency;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +32,7 @@ public final class NodeResources {
     private final RemovalHistory removals;
     private final DiskSpaceTracker disks;
     private final StallDetector stalls;
+    private final RoundTrips roundTrips = new RoundTrips();
     private final WritePacer pacer = new WritePacer();
     private final SharedFlush sharedFlush = new SharedFlush();
     private final CatchUpBudget catchUp = new CatchUpBudget();
@@ -92,6 +94,11 @@ public final class NodeResources {
     /** The free disk space of this node and of the others. */
     public DiskSpaceTracker disks() {
         return disks;
+    }
+
+    /** The network's round-trip times to the other nodes. */
+    public RoundTrips roundTrips() {
+        return roundTrips;
     }
 
     /** Detects hung disks. */

@@ -1,0 +1,102 @@
+package io.aitta.partition.transport;
+
+import io.aitta.common.NodeId;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Measures the network's round-trip time to each other node. Every {@link MessageBatch} carries its send time, and echoes the
+ * send time of the last batch in the other direction, plus the time since that batch arrived (as in RTCP, RFC 3550, section
+ * 6.4.1). So no sample includes an fsync or a replica's queue. The result is the lowest recent sample, which also leaves out
+ * the queues of the connection and waits for a CPU. Idle nodes exchange a batch each second.
+ *
+ * <p>Thread-safe. Times are in nanoseconds of this node's monotonic clock, unless stated otherwise.
+ */
+public final class RoundTrips {
+    /** A sample counts for one to two of these periods. Then a longer route is noticed. */
+    static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(15);
+
+    /**
+     * The rates of two clocks differ, so a sample may be slightly negative. A sample below this is the echo of a time from
+     * before the machine was restarted or suspended.
+     */
+    private static final long MIN_SAMPLE_NANOS = -TimeUnit.MILLISECONDS.toNanos(1);
+
+    private static final long NO_SAMPLE = Long.MAX_VALUE;
+
+    private static final class Peer {
+        /** The send time of the last batch, by the peer's clock, minus its arrival time. */
+        private long offsetNanos;
+
+        private long periodBeganAtNanos;
+        private long lowest = NO_SAMPLE;
+        private long lowestBefore = NO_SAMPLE;
+
+        Peer(long offsetNanos, long nowNanos) {
+            this.offsetNanos = offsetNanos;
+            this.periodBeganAtNanos = nowNanos;
+        }
+
+        synchronized void heard(long sentNanos, long echoNanos, long nowNanos) {
+            offsetNanos = sentNanos - nowNanos;
+            long sample = nowNanos - echoNanos;
+            if (echoNanos == 0 || sample < MIN_SAMPLE_NANOS) {
+                return;
+            }
+            if (nowNanos - periodBeganAtNanos >= PERIOD_NANOS) {
+                periodBeganAtNanos = nowNanos;
+                lowestBefore = lowest;
+                lowest = NO_SAMPLE;
+            }
+            lowest = Math.min(lowest, Math.max(0, sample));
+        }
+
+        synchronized long echo(long nowNanos) {
+            return nowNanos + offsetNanos;
+        }
+
+        synchronized long roundTripNanos() {
+            return lowest == NO_SAMPLE ? 0 : Math.min(lowest, lowestBefore);
+        }
+    }
+
+    private final Map<NodeId, Peer> peers = new ConcurrentHashMap<>();
+
+    /** Records the arrival of a batch. Batches of release 0.2.0 have no times, and are ignored. */
+    public void heard(MessageBatch batch, long nowNanos) {
+        if (batch.sentNanos() != 0) {
+            peers.computeIfAbsent(batch.from(), node -> new Peer(batch.sentNanos() - nowNanos, nowNanos))
+                    .heard(batch.sentNanos(), batch.echoNanos(), nowNanos);
+        }
+    }
+
+    /** The {@link MessageBatch#echoNanos} for a batch that is sent to the node now. */
+    public long echoFor(NodeId node, long nowNanos) {
+        var peer = peers.get(node);
+        return peer == null ? 0 : peer.echo(nowNanos);
+    }
+
+    /** The round-trip time to a node; 0 for this node, and if the time is not known. */
+    public long nanosTo(NodeId node) {
+        var peer = peers.get(node);
+        return peer == null ? 0 : peer.roundTripNanos();
+    }
+
+    /** The round-trip time to the nearest majority of the voters; 0 if there are no voters. */
+    public long nanosToMajority(List<NodeId> voters) {
+        return voters.stream()
+                .mapToLong(this::nanosTo)
+                .sorted()
+                .skip(voters.size() / 2)
+                .findFirst()
+                .orElse(0);
+    }
+
+    /** Forgets the nodes that have left the cluster. */
+    public void retain(Set<NodeId> members) {
+        peers.keySet().retainAll(members);
+    }
+}

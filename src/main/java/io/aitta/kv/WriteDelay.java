@@ -40,6 +40,9 @@ public enum WriteDelay {
     /** The node's store has a backlog of flushes or compactions. */
     STORE_BACKLOG(Resumer.TIMER),
 
+    /** The primary is throttled so that the entries which the receiver of a snapshot needs fit into the binlog. */
+    BINLOG_BUDGET(Resumer.TIMER),
+
     /** The primary is throttled so that a learner can catch up. */
     LEARNER_BEHIND(Resumer.TIMER),
 

@@ -215,6 +215,13 @@ final class NodeMeters {
                 "Retained entries that replicas which lag, or the next incremental backup, still need",
                 replicas,
                 all -> all.retention().getNeededBytes());
+        gauge(
+                "aitta.snapshots.slowing.writes",
+                "Receivers of this node's snapshots for which writes are slowed down",
+                replicas,
+                all -> all.retention().getCatchUpsList().stream()
+                        .filter(catchUp -> catchUp.getWriteLimit() > 0)
+                        .count());
         FunctionCounter.builder("aitta.binlog.readers.lost", replicas, all -> all.retention()
                         .getLostReaders())
                 .description("Times that a replica or the next incremental backup has lost its place in a binlog")

@@ -296,7 +296,9 @@ final class PrimaryRole {
     private void offerSnapshot(Progress peer, List<Ready.Outgoing> out, long now) {
         peer.mode = Progress.Mode.SNAPSHOT;
         if (peer.offer == null || log.base().isAfter(peer.offer.atLeast())) {
-            peer.offer = new Progress.Offer(raft.snapshotTo(), raft.commitToAnnounce());
+            // The peer's transfer may have begun after the first offer, and must not be outdated by a repeated one.
+            var skipsTo = peer.offer == null ? raft.snapshotTo() : peer.offer.skipsTo();
+            peer.offer = new Progress.Offer(skipsTo, raft.commitToAnnounce());
         }
         peer.retryAt = now + config.retransmitNanos() * 4;
         // Until an entry of this term is committed, the known commit index may be too low.

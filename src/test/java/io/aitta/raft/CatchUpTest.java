@@ -72,6 +72,20 @@ class CatchUpTest {
         assertThat(reads()).containsExactly(index(5_012));
     }
 
+    /** The transfer has waited for its turn, so its snapshot is newer than the first offer. */
+    @Test
+    void aRepeatedOfferDoesNotOutdateTheSnapshotThatIsBeingSent() {
+        checkpoint(12, 0);
+        primary.tell(new Input.PeerReachable(C));
+        write(300);
+        checkpoint(5_100, 5_200);
+        primary.pass(10_000);
+        primary.tell(new Input.WakeUp());
+
+        primary.acknowledge(C, 5_100);
+        assertThat(reads()).containsExactly(index(5_101));
+    }
+
     /** The first message without entries names the base of the log, and the replica acknowledges just that. */
     @Test
     void aNewPrimaryDoesNotSendItsWholeLogAfterALostProbe() {

@@ -659,10 +659,18 @@ final class CheckRules {
 
     /**
      * Reports a node whose binlog readers need most of its retention budget. The verdict stays healthy, because no data
-     * is at risk.
+     * is at risk. Also reports the receivers of the node's snapshots that slow down writes or cannot catch up.
      */
     private void retention(NodeId node, NodeReport report) {
         var retention = report.getRetention();
+        for (var catchUp : retention.getCatchUpsList()) {
+            var id = PartitionId.parse(catchUp.getPartition());
+            var severity = catchUp.getWriteLimit() > 0 ? CHECK_VERDICT_HEALTHY : CHECK_VERDICT_DEGRADED;
+            add(severity, CHECK_KIND_RETENTION, CatchUpAdvice.describe(catchUp, node, retention.getBudgetBytes()))
+                    .setNode(catchUp.getNode())
+                    .setTable(id.table())
+                    .setPartition(id.partition());
+        }
         if (retention.getNeededBytes() > FULL_RETENTION * retention.getBudgetBytes()) {
             String message = String.format(
                     Locale.ROOT,

@@ -15,10 +15,13 @@ import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
+import io.aitta.partition.replica.flow.WriteLimit;
 import io.aitta.partition.replica.flow.WriteLoad;
 import io.aitta.partition.replica.flow.WriteThrottle;
 import io.aitta.partition.replica.resources.NodeResources;
+import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
+import io.aitta.partition.replica.snapshot.SnapshotReceivers;
 import io.aitta.partition.replica.snapshot.SnapshotSource;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Publication;
@@ -57,6 +60,8 @@ public final class LocalReplica implements SnapshotSource {
     private final ChangeLog changes;
     private final ReplicaGauges gauges = new ReplicaGauges();
     private final WriteLoad load = new WriteLoad();
+    private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
+    private final WriteLimit writeLimit = new WriteLimit();
     private final AppendCoalescer appends = new AppendCoalescer();
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
 
@@ -261,11 +266,33 @@ public final class LocalReplica implements SnapshotSource {
 
     @Override
     public CompletionStage<List<Entry>> historyOfSnapshot(long after, ApplyStateRecord snapshot, long snapshotBytes) {
-        long backupMillis = node.cluster().lastBackupMillis();
-        long start = after > 0
-                ? after
-                : SnapshotHistory.after(history, snapshot.getAppliedIndex(), snapshotBytes, backupMillis);
+        long start = after > 0 ? after : historyStart(snapshot.getAppliedIndex(), snapshotBytes);
         return changes.oldestAfter(start, snapshot);
+    }
+
+    @Override
+    public long historyBytesOfSnapshot(long index, long snapshotBytes) {
+        return history.journalBytesBetween(historyStart(index, snapshotBytes), index);
+    }
+
+    private long historyStart(long index, long snapshotBytes) {
+        long backupMillis = node.cluster().lastBackupMillis();
+        return SnapshotHistory.after(history, index, snapshotBytes, backupMillis);
+    }
+
+    @Override
+    public void onSnapshotSent(NodeId receiver, OutgoingSnapshot snapshot) {
+        snapshotReceivers.sent(receiver, snapshot);
+        node.noteSnapshotActivity();
+    }
+
+    public SnapshotReceivers snapshotReceivers() {
+        return snapshotReceivers;
+    }
+
+    /** Slows down writes so that the entries which the {@link #snapshotReceivers} need fit into the binlog. */
+    public WriteLimit writeLimit() {
+        return writeLimit;
     }
 
     /** These listeners are called on the replica's thread right after each entry is applied. */

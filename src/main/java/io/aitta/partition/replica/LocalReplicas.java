@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,8 @@ public final class LocalReplicas {
     private final List<Consumer<NodeId>> lostListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<PartitionId>> removedListeners = new CopyOnWriteArrayList<>();
     private final List<Runnable> slotsListeners = new CopyOnWriteArrayList<>();
+
+    private final AtomicBoolean hasSentSnapshot = new AtomicBoolean();
 
     /** See {@link #changes()}. */
     final LongAdder changes = new LongAdder();
@@ -162,6 +165,15 @@ public final class LocalReplicas {
     /** Called by {@code BinlogRetention}. */
     public void publish(RetentionReport report) {
         retention = report;
+    }
+
+    void noteSnapshotActivity() {
+        hasSentSnapshot.set(true);
+    }
+
+    /** Whether a chunk of a snapshot was sent since the last call. It saves visiting thousands of idle replicas. */
+    public boolean takeSnapshotActivity() {
+        return hasSentSnapshot.getAndSet(false);
     }
 
     PublicationHandler publications() {

@@ -23,6 +23,7 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.BinlogState;
+import io.aitta.storage.journal.History;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.reconciler.PartitionReport;
@@ -561,6 +562,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         replicaContext.metrics().expired(proposal.expiredKeys());
         effects.expectBatch(proposal.entry().length);
         local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
+        local.writeLimit().proposed(proposal.entry().length + History.ROW_OVERHEAD_BYTES, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
     }
 

@@ -86,6 +86,9 @@ final class StatusPublisher {
         progress.publish(statusOf(now));
         local.slowedFor().ifPresent(learner -> local.throttle.onLag(raft.lagOf(learner), local.nowNanos()));
         measureLearners(now);
+        if (!local.snapshotReceivers().isEmpty()) {
+            local.snapshotReceivers().update(peer -> matchOf(peer, now));
+        }
         if (progress.requestsWait() || before == null || changes(before, now)) {
             local.actor().tell(Replica.Signal.LOG_PROGRESSED);
         }
@@ -113,11 +116,14 @@ final class StatusPublisher {
         local.learnerLags.update(
                 now.commitIndex().value(),
                 now.role() == Status.Role.PRIMARY ? now.membership().learners() : List.of(),
-                learner -> {
-                    OptionalLong lag = raft.lagOf(learner);
-                    return lag.isPresent() ? OptionalLong.of(now.lastIndex().value() - lag.getAsLong()) : lag;
-                },
+                learner -> matchOf(learner, now),
                 local.nowNanos());
+    }
+
+    /** The last index that a peer has acknowledged; empty if that is not known, or the peer needs a snapshot. */
+    private OptionalLong matchOf(NodeId peer, Status now) {
+        OptionalLong lag = raft.lagOf(peer);
+        return lag.isPresent() ? OptionalLong.of(now.lastIndex().value() - lag.getAsLong()) : lag;
     }
 
     private void reportUnreachable(List<NodeId> peers) {

@@ -169,6 +169,9 @@ final class WaitingRequests {
         if (pacedUntilNanos.orElse(now) - now > 0) {
             return WriteDelay.STORE_BACKLOG;
         }
+        if (local.writeLimit().delayNanos(now) > 0) {
+            return WriteDelay.BINLOG_BUDGET;
+        }
         return local.throttle.nextBatchAtNanos(now) - now > 0 ? WriteDelay.LEARNER_BEHIND : null;
     }
 
@@ -176,6 +179,7 @@ final class WaitingRequests {
         if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
             long now = local.nowNanos();
             long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, local.throttle.nextBatchAtNanos(now) - now);
+            pauseNanos = Math.max(pauseNanos, local.writeLimit().delayNanos(now));
             timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(Math.max(1, pauseNanos)));
         }
     }

@@ -25,19 +25,28 @@ public final class RoundTrips {
      */
     private static final long MIN_SAMPLE_NANOS = -TimeUnit.MILLISECONDS.toNanos(1);
 
+    /**
+     * The round-trip time is not known before there are this many samples, over at least {@link #MIN_SPAN_NANOS}. The first
+     * samples may all have met the same pause, for example of a process that has just started.
+     */
+    private static final int MIN_SAMPLES = 8;
+
+    private static final long MIN_SPAN_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+
     private static final long NO_SAMPLE = Long.MAX_VALUE;
 
     private static final class Peer {
         /** The send time of the last batch, by the peer's clock, minus its arrival time. */
         private long offsetNanos;
 
+        private long samples;
+        private boolean isKnown;
         private long periodBeganAtNanos;
         private long lowest = NO_SAMPLE;
         private long lowestBefore = NO_SAMPLE;
 
-        Peer(long offsetNanos, long nowNanos) {
+        Peer(long offsetNanos) {
             this.offsetNanos = offsetNanos;
-            this.periodBeganAtNanos = nowNanos;
         }
 
         synchronized void heard(long sentNanos, long echoNanos, long nowNanos) {
@@ -46,7 +55,9 @@ public final class RoundTrips {
             if (echoNanos == 0 || sample < MIN_SAMPLE_NANOS) {
                 return;
             }
-            if (nowNanos - periodBeganAtNanos >= PERIOD_NANOS) {
+            samples++;
+            isKnown |= samples >= MIN_SAMPLES && nowNanos - periodBeganAtNanos >= MIN_SPAN_NANOS;
+            if (samples == 1 || nowNanos - periodBeganAtNanos >= PERIOD_NANOS) {
                 periodBeganAtNanos = nowNanos;
                 lowestBefore = lowest;
                 lowest = NO_SAMPLE;
@@ -59,7 +70,7 @@ public final class RoundTrips {
         }
 
         synchronized long roundTripNanos() {
-            return lowest == NO_SAMPLE ? 0 : Math.min(lowest, lowestBefore);
+            return isKnown ? Math.min(lowest, lowestBefore) : 0;
         }
     }
 
@@ -68,7 +79,7 @@ public final class RoundTrips {
     /** Records the arrival of a batch. Batches of release 0.2.0 have no times, and are ignored. */
     public void heard(MessageBatch batch, long nowNanos) {
         if (batch.sentNanos() != 0) {
-            peers.computeIfAbsent(batch.from(), node -> new Peer(batch.sentNanos() - nowNanos, nowNanos))
+            peers.computeIfAbsent(batch.from(), node -> new Peer(batch.sentNanos() - nowNanos))
                     .heard(batch.sentNanos(), batch.echoNanos(), nowNanos);
         }
     }

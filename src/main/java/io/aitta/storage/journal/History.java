@@ -43,7 +43,7 @@ public final class History {
      * The bytes that a row takes in the journal in addition to the {@link Entry#size} of its entries: the row's header,
      * with the ids of its binlog and its writer.
      */
-    private static final int ROW_OVERHEAD_BYTES = 96;
+    public static final int ROW_OVERHEAD_BYTES = 96;
 
     /** Consecutive chunks, by their first index. */
     private final TreeMap<Long, HistoryChunk> chunks = new TreeMap<>();
@@ -83,6 +83,22 @@ public final class History {
     /** The approximate size of a chunk's rows in the journal. */
     public static long journalBytes(HistoryChunk chunk) {
         return chunk.getBytes() + (chunk.getLastRow() - chunk.getFirstRow() + 1) * ROW_OVERHEAD_BYTES;
+    }
+
+    /**
+     * The approximate size in the journal of the retained entries after {@code after}, up to {@code last}. The entries of a
+     * chunk count as equally large.
+     */
+    public synchronized long journalBytesBetween(long after, long last) {
+        double bytes = 0;
+        for (var chunk : chunks.headMap(last, true).descendingMap().values()) {
+            long entries = Math.min(last, chunk.getLastIndex()) - Math.max(after, chunk.getFirstIndex() - 1);
+            if (entries <= 0) {
+                break;
+            }
+            bytes += (double) journalBytes(chunk) * entries / (chunk.getLastIndex() - chunk.getFirstIndex() + 1);
+        }
+        return (long) bytes;
     }
 
     /**

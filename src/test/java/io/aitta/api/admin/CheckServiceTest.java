@@ -488,6 +488,34 @@ class CheckServiceTest {
         assertThat(beforeRestart()).isEmpty();
     }
 
+    @Test
+    void aReplicaThatSlowsWritesOrCannotCatchUpIsExplained() {
+        var primary = new NodeId("n002");
+        nodes.report(primary, report -> report.getRetentionBuilder()
+                .setBudgetBytes(20 * GIB)
+                .addCatchUpsBuilder()
+                .setPartition(new PartitionId("users", 1, 0).toString())
+                .setNode("n003")
+                .setDemand(10 << 20)
+                .setReceiveRate(32 << 20)
+                .setTransferBytes(1_024 * GIB));
+        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
+        assertThat(onlyFinding().getMessage())
+                .startsWith("the replica of users/0 on node n003 cannot catch up")
+                .contains("below 320 KiB/s", "retain 655,361 MiB");
+
+        nodes.report(
+                primary,
+                report -> report.getRetentionBuilder().getCatchUpsBuilder(0).setReceiveRate(1 << 20));
+        assertThat(onlyFinding().getMessage()).contains("a faster link").doesNotContain("retention-size");
+
+        nodes.report(
+                primary,
+                report -> report.getRetentionBuilder().getCatchUpsBuilder(0).setWriteLimit(4 << 20));
+        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
+        assertThat(onlyFinding().getMessage()).contains("slows writes down to 4,096 KiB/s");
+    }
+
     private void certificates(String notAfter, boolean isDue, String... uses) {
         nodes.report(new NodeId("n002"), report -> {
             var vitals = report.getVitalsBuilder().clearCertificates();

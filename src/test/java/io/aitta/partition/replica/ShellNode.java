@@ -220,7 +220,9 @@ final class ShellNode {
                         return Behaviors.same();
                     }),
                     "data-inbox");
-            var snapshotLimits = new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
+            var snapshotLimits = world.binlogBytes > 0
+                    ? new SnapshotLimits(2, ShellWorld.SNAPSHOT_BYTES_PER_SECOND)
+                    : new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
             Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
             var transport = new RaftTransport(id, replicas, world::ids, this::transport);
             inbox = spawn(
@@ -274,6 +276,9 @@ final class ShellNode {
          * So does n2 if the planted bug is not one of the binlog, because several of those bugs need snapshots.
          */
         private BinlogRetention retention() {
+            if (world.binlogBytes > 0) {
+                return new BinlogRetention(replicas, () -> world.binlogBytes, Duration.ofDays(30));
+            }
             boolean prefersLog = id.value().equals("n2")
                     && (world.planted == ShellBug.NONE || world.planted == ShellBug.GAP_AT_START_OF_HISTORY);
             // A purge that comes too early does no harm while its entries are retained anyway.

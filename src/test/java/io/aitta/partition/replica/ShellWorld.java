@@ -39,6 +39,8 @@ final class ShellWorld implements AutoCloseable {
     private static final long QUIET_PHASE = TimeUnit.SECONDS.toNanos(2);
     private static final long DETECTION = 250 * MILLI;
 
+    static final int SNAPSHOT_BYTES_PER_SECOND = 2 << 20;
+
     private record Link(NodeId from, NodeId to) {}
 
     final ShellBug planted;
@@ -71,6 +73,12 @@ final class ShellWorld implements AutoCloseable {
 
     /** The time that each message between nodes takes in addition to the usual fraction of a millisecond. */
     long distanceNanos;
+
+    /**
+     * For the processes that start from now on: if not 0, they retain this much binlog, and send snapshots as a real node does,
+     * at {@link #SNAPSHOT_BYTES_PER_SECOND}.
+     */
+    long binlogBytes;
 
     private AssertionError failure;
     private boolean isQuiet;

@@ -69,7 +69,7 @@ final class LaneNode implements Placements {
                 clock,
                 this,
                 this::send,
-                this::roundTripNanos,
+                partition -> roundTripNanos(),
                 new ReplicaCounters(),
                 this::sweepSoon,
                 this::onBug);
@@ -78,7 +78,7 @@ final class LaneNode implements Placements {
     }
 
     /** The distance is not known in every eighth second, so overlapping also begins and ends while batches are in flight. */
-    private long roundTripNanos(PartitionId partition) {
+    private long roundTripNanos() {
         return world.time.nanos() / (1_000 * MILLI) % 8 == 7 ? 0 : 2 * world.distanceNanos;
     }
 

@@ -47,10 +47,13 @@ class LaneSimulationTest {
     private static long seedThatFinds(LaneBug planted) {
         return switch (planted) {
             case PREFIX_TOO_SHORT, PREFIX_TOO_LONG -> 1;
-            case PUT_BACK_IS_DROPPED, DEFERRED_WRITE_IS_OVERTAKEN, DEFERRED_BATCH_COUNTS_AS_COMPLETE -> 3;
-            case WAITER_SERVED_TWICE, TIMEOUT_CROSSES_POP -> 8;
+            case DEFERRED_WRITE_IS_OVERTAKEN, DEFERRED_BATCH_COUNTS_AS_COMPLETE -> 3;
+            case PUT_BACK_IS_REPEATED -> 4;
+            case WAITER_LOSES_PLACE -> 5;
+            case WAITER_SERVED_TWICE, TIMEOUT_CROSSES_POP, HELD_ELEMENT_IS_TAKEN, PUT_BACK_IS_DROPPED -> 8;
             case MISROUTED_BATCH_COUNTS_AS_COMPLETE -> 19;
-            case POPS_FOR_SILENT_NODE -> 22;
+            case ASK_NEVER_TIMES_OUT -> 8;
+            case POPS_FOR_SILENT_NODE -> 31;
             default -> 2;
         };
     }

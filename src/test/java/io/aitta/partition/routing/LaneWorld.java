@@ -100,7 +100,10 @@ final class LaneWorld {
         }
         workerNodes.addAll(List.of(new LaneNode(this, "w1"), new LaneNode(this, LaneJobs.MORTAL_NODE)));
         jobs = new LaneJobs(this, workerNodes.get(0), workerNodes.get(1));
-        if (random.nextBoolean()) {
+        if (planted == LaneBug.ASK_NEVER_TIMES_OUT) {
+            // After an earlier death, a failover would make the primary forget the node, and so hide the bug.
+            time.after((TROUBLE_MILLIS - 300) * MILLI, workerNodes.get(1)::die);
+        } else if (random.nextBoolean()) {
             within(TROUBLE_MILLIS, workerNodes.get(1)::die);
         }
         for (int splits = random.nextInt(5); splits > 0; splits--) {

@@ -20,7 +20,7 @@ class PeerCodecTest {
         var envelopes = List.of(messages).stream()
                 .map(message -> new MessageBatch.Envelope(new PartitionId("t", 3, 1), message))
                 .toList();
-        return new MessageBatch(N1, N2, 1_000, 7, -8, DiskSpace.ENOUGH, envelopes);
+        return new MessageBatch(N1, N2, 1_000, 0, 0, DiskSpace.ENOUGH, envelopes);
     }
 
     @Test

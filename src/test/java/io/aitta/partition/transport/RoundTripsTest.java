@@ -21,13 +21,13 @@ class RoundTripsTest {
 
     @Test
     void theTimeUntilAPeerRespondsIsNotPartOfTheRoundTrip() {
-        exchange(NEAR, 2, 900);
+        measure(NEAR, 2);
         assertThat(own.nanosTo(NEAR)).isEqualTo(2 * MILLI);
     }
 
     @Test
     void aQueueIsIgnoredButALongerRouteIsNoticed() {
-        exchange(NEAR, 2, 0);
+        measure(NEAR, 2);
         for (int second = 0; second < 25; second++) {
             exchange(NEAR, 80, 920);
             assertThat(own.nanosTo(NEAR)).isEqualTo(2 * MILLI);
@@ -40,8 +40,8 @@ class RoundTripsTest {
 
     @Test
     void onlyTheNearestMajorityCounts() {
-        exchange(NEAR, 2, 0);
-        exchange(FAR, 80, 0);
+        measure(NEAR, 2);
+        measure(FAR, 80);
         assertThat(own.nanosToMajority(List.of(FAR, SELF, NEAR))).isEqualTo(2 * MILLI);
         assertThat(own.nanosToMajority(List.of(FAR, SELF))).isEqualTo(80 * MILLI);
         assertThat(own.nanosToMajority(List.of(SELF))).isZero();
@@ -54,9 +54,24 @@ class RoundTripsTest {
         own.heard(batch(NEAR, 1, 0), now);
         assertThat(own.nanosTo(NEAR)).isZero();
 
-        exchange(FAR, 80, 0);
+        measure(FAR, 80);
         own.heard(batch(FAR, 1, now + 5_000 * MILLI), now);
         assertThat(own.nanosTo(FAR)).isEqualTo(80 * MILLI);
+    }
+
+    @Test
+    void aFewSlowSamplesAtTheStartAreNotDistance() {
+        for (int i = 0; i < 7; i++) {
+            exchange(NEAR, 80, 0);
+        }
+        assertThat(own.nanosTo(NEAR)).isZero();
+    }
+
+    /** The peer takes 50 ms to respond each time. */
+    private void measure(NodeId node, long roundTripMillis) {
+        for (int i = 0; i < 8; i++) {
+            exchange(node, roundTripMillis, 50);
+        }
     }
 
     private void exchange(NodeId node, long roundTripMillis, long heldMillis) {

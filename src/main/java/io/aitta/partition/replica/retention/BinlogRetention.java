@@ -23,8 +23,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Decides at each checkpoint how much of its binlog each replica of the node retains ({@link RetentionPlan}), and how
  * far a peer must lag for a snapshot to be cheaper than the binlog. Secondaries retain as much as primaries, because
- * they may take over. The known readers are the other members of a group, and the next incremental backup. Used only by
- * the {@link Checkpointer}.
+ * they may take over. The known readers are the other members of a group, and the next incremental backup. The entries
+ * that the {@link CatchUpPolicy} has pinned for the receiver of a snapshot are not removed. Used only by the
+ * {@link Checkpointer}.
  */
 public class BinlogRetention {
     /**
@@ -49,12 +50,24 @@ public class BinlogRetention {
     private final LocalReplicas replicas;
     private final LongSupplier budgetBytes;
     private final Duration keepAge;
+    private final CatchUps catchUps;
 
     /** @param budgetBytes the disk space that the binlogs of all tables may take now; must not block */
     public BinlogRetention(LocalReplicas replicas, LongSupplier budgetBytes, Duration keepAge) {
         this.replicas = replicas;
         this.budgetBytes = budgetBytes;
         this.keepAge = keepAge;
+        this.catchUps = new CatchUps(replicas);
+    }
+
+    /** Adjusts the write limits that let the receivers of snapshots catch up. Call it several times a second. */
+    void reviewCatchUps() {
+        if (catchUps.review(budgetBytes.getAsLong())) {
+            replicas.publish(replicas.retention().toBuilder()
+                    .clearCatchUps()
+                    .addAllCatchUps(catchUps.reports())
+                    .build());
+        }
     }
 
     /** Whether other data has taken so much of the disk since the last checkpoint that the binlogs must shrink at once. */
@@ -69,6 +82,7 @@ public class BinlogRetention {
      */
     Map<LocalReplica, Input.StoreFlushed> plan(Map<LocalReplica, Input.StoreFlushed> flushed) {
         long budget = budgetBytes.getAsLong();
+        catchUps.review(budget);
         long now = replicas.clock().millis();
         var tables = new ArrayList<Binlog>();
         var inputs = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
@@ -99,7 +113,8 @@ public class BinlogRetention {
         }
         readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
         long neededAfter = readers.stream().mapToLong(Reader::neededAfter).min().orElse(Long.MAX_VALUE);
-        var log = new RetentionPlan.Log(history.chunks(), flushed.index().value(), neededAfter);
+        long removableTo = Math.min(flushed.index().value(), catchUps.pinnedAfter(replica.id()));
+        var log = new RetentionPlan.Log(history.chunks(), removableTo, neededAfter);
         return new Binlog(replica, flushed, readers, log);
     }
 
@@ -132,7 +147,7 @@ public class BinlogRetention {
     }
 
     private RetentionReport report(List<Binlog> binlogs, long budget) {
-        var report = RetentionReport.newBuilder().setBudgetBytes(budget);
+        var report = RetentionReport.newBuilder().setBudgetBytes(budget).addAllCatchUps(catchUps.reports());
         var lost = new ArrayList<String>();
         long mostNeeded = 0;
         for (var binlog : binlogs) {

@@ -76,6 +76,11 @@ public final class Checkpointer {
     }
 
     private void flushIfDue() {
+        try {
+            retention.reviewCatchUps();
+        } catch (RuntimeException failure) {
+            LOG.error("The write limits for replicas that catch up could not be adjusted", failure);
+        }
         long bytes = replicas.resources().counters().bytesApplied().sum();
         if (bytes < dueAtBytes && replicas.clock().nanos() - dueAtNanos < 0 && !retention.mustShrink()) {
             return;

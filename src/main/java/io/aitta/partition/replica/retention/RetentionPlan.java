@@ -28,20 +28,20 @@ final class RetentionPlan {
     /** One binlog, and how much of it the plan removes. */
     static final class Log {
         private final List<HistoryChunk> chunks;
-        private final long flushed;
+        private final long removableTo;
         private final long neededAfter;
         private int removed;
         /** The size in the journal of the retained chunks. */
         private long bytes;
 
         /**
-         * @param flushed the store is durable up to this index; later entries are never removed
+         * @param removableTo later entries are never removed, because the store has not flushed them, or they are pinned
          * @param neededAfter a known reader needs the entries after this index; {@link Long#MAX_VALUE} if there is no
          *     reader
          */
-        Log(List<HistoryChunk> chunks, long flushed, long neededAfter) {
+        Log(List<HistoryChunk> chunks, long removableTo, long neededAfter) {
             this.chunks = chunks;
-            this.flushed = flushed;
+            this.removableTo = removableTo;
             this.neededAfter = neededAfter;
             this.bytes = bytesAfter(0);
         }
@@ -67,7 +67,7 @@ final class RetentionPlan {
         }
 
         private boolean mayRemoveOldest() {
-            return removed < chunks.size() && oldest().getLastIndex() <= flushed;
+            return removed < chunks.size() && oldest().getLastIndex() <= removableTo;
         }
 
         private long ageOfOldest(long nowMillis) {
@@ -94,7 +94,7 @@ final class RetentionPlan {
 
     /**
      * Removes the chunks that are older than {@code keepAge}, and then further chunks until the rest fits into the
-     * budget. A chunk is never removed before the store has flushed its entries.
+     * budget. A chunk is never removed before the store has flushed its entries, or while it is pinned.
      */
     static void trim(List<Log> logs, long budgetBytes, Duration keepAge, long nowMillis) {
         var removable = new PriorityQueue<>(Comparator.comparing((Log log) -> log.needOfOldest(nowMillis))

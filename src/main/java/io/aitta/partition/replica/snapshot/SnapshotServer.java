@@ -120,6 +120,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         final NodeId receiver;
         final SnapshotSource replica;
         final long totalBytes;
+        final long historyBytes;
         final ReplicaStore.View snapshot;
         /** The requests without a response, the oldest first. */
         final Deque<Pull> waiting = new ArrayDeque<>();
@@ -147,6 +148,13 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             this.replica = replica;
             this.totalBytes = replica.store().snapshotBytes();
             this.snapshot = replica.store().transferView();
+            this.historyBytes = replica.historyBytesOfSnapshot(snapshot.applyState().getAppliedIndex(), totalBytes);
+        }
+
+        void report(boolean isComplete) {
+            long index = snapshot.applyState().getAppliedIndex();
+            replica.onSnapshotSent(
+                    receiver, new OutgoingSnapshot(id, index, totalBytes + historyBytes, sentBytes, isComplete));
         }
     }
 
@@ -340,6 +348,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
 
     private void send(Transfer transfer, Pull pull, Reply chunk, int bytes) {
         transfer.sentBytes += bytes;
+        transfer.report(chunk instanceof HistoryChunk && transfer.next == null);
         // Once a whole window has been skipped, the receiver has taken the large chunk.
         long windowBytes = (long) maxWindow() * limits.chunkBytes();
         transfer.excessBytes = Math.max(0, Math.min(windowBytes, transfer.excessBytes + bytes - limits.chunkBytes()));

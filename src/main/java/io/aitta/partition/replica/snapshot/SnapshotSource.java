@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.snapshot;
 
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.Entry;
@@ -25,4 +26,10 @@ public interface SnapshotSource {
      * @return about {@link History#CHUNK_BYTES} of consecutive entries; empty if no more follow
      */
     CompletionStage<List<Entry>> historyOfSnapshot(long after, ApplyStateRecord snapshot, long snapshotBytes);
+
+    /** The approximate size of all entries that {@link #historyOfSnapshot} returns for a transfer. */
+    long historyBytesOfSnapshot(long index, long snapshotBytes);
+
+    /** Called for each chunk that is sent. */
+    void onSnapshotSent(NodeId receiver, OutgoingSnapshot snapshot);
 }

@@ -11,5 +11,8 @@
  * for the disks and CPUs of both nodes, and {@code WritePacer} for the receiver's compactions. A crash before the flush
  * leaves the old rows. A crash after the flush leaves a store that is ahead of its binlog, which {@code RaftNode.start}
  * accepts. A transfer begins again if either node restarts, or if the primary changes.
+ *
+ * <p>The receiver then needs the entries that were written during the transfer. The primary tracks it in
+ * {@code SnapshotReceivers}, so that {@code CatchUpPolicy} can keep those entries within the binlog budget.
  */
 package io.aitta.partition.replica.snapshot;

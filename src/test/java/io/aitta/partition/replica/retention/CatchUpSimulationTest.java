@@ -1,0 +1,87 @@
+package io.aitta.partition.replica.retention;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Seeds;
+import io.aitta.Tier;
+import io.aitta.partition.replica.retention.CatchUpWorld.Bug;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * The receiver of a snapshot catches up if slower writes make that possible, and otherwise the operator learns what to do. No
+ * receiver stops the writes or fills the disk. To run more worlds, use {@code -Daitta.catchup.seeds=10000}.
+ */
+@Tag("seeded")
+@Tag("simulation")
+class CatchUpSimulationTest {
+    private static final long GB = 1_000_000_000;
+    private static final double WORLD_SECONDS = 3_000;
+    private static final double HOUR = 3_600;
+
+    @Test
+    void allInvariantsHoldForEverySeed() {
+        Seeds.each(Tier.seeds("aitta.catchup.seeds", 3, 30, 300), seed -> run(seed, Bug.NONE));
+    }
+
+    /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("slow")
+    void findsEveryPlantedBug(Bug planted) {
+        Seeds.find(planted, 1, 1_000, seed -> run(seed, planted));
+    }
+
+    /** The receiver's entries are gone, so it needs none of the retained ones. That once counted as having caught up. */
+    @Test
+    void aStalledReceiverThatHasLostItsEntriesHasNotCaughtUp() {
+        run(650, Bug.NONE);
+    }
+
+    private static void run(long seed, Bug planted) {
+        new CatchUpWorld(seed, planted).randomize().run(WORLD_SECONDS);
+    }
+
+    /** The table in docs/DEPLOYMENT.md. */
+    @Test
+    void aTerabyteAtTheLowestBandwidthAndTenMegabytesOfWritesASecond() {
+        var ample = terabyte(450 * GB, 13);
+        assertThat(ample.isDone).isTrue();
+        assertThat(ample.slowedSeconds).isZero();
+
+        var usual = terabyte(200 * GB, 13);
+        assertThat(usual.isDone).isTrue();
+        assertThat(usual.snapshots).isOne();
+        assertThat(usual.slowedSeconds).isBetween(6.5 * HOUR, 7.5 * HOUR);
+
+        var least = terabyte(50 * GB, 13);
+        assertThat(least.isDone).isTrue();
+        assertThat(least.snapshots).isOne();
+        assertThat(least.lowestLimit).isBetween(990_000L, 1_010_000L);
+
+        var tooSmall = terabyte(40 * GB, 1);
+        assertThat(tooSmall.lastComplaint).isNotNull();
+        assertThat(tooSmall.slowedSeconds).isZero();
+    }
+
+    /** The policy first sees the receiver when it needs more than its free share. */
+    @Test
+    void writesAreNotLimitedBeforeTheirRateIsKnown() {
+        var world = new CatchUpWorld(1, Bug.NONE);
+        world.budget = 16 << 20;
+        var partition = world.add(25e6, GB, 32 << 20);
+        world.run(10);
+        assertThat(partition.slowedSeconds).isZero();
+    }
+
+    private static CatchUpWorld.Partition terabyte(long budget, int hours) {
+        var world = new CatchUpWorld(1, Bug.NONE);
+        world.budget = budget;
+        world.tick = 5;
+        var partition = world.add(10e6, 1_000 * GB, 32 << 20);
+        world.run(hours * HOUR);
+        return partition;
+    }
+}

@@ -11,6 +11,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -34,6 +35,8 @@ class LongLoadTest {
             new NodeClock(() -> 1_000, () -> nowNanos),
             new LaneNode(new LaneWorld(1, LaneBug.NONE, false), "only-for-its-topology"),
             (attempt, then) -> attempts.add(then),
+            partition -> 0,
+            new ReplicaCounters(),
             () -> {},
             bug -> {
                 throw bug;

@@ -161,12 +161,19 @@ public final class ChunkReader implements AutoCloseable {
                 .count();
     }
 
-    /** Reads and verifies the rest of the file, and describes it as the segment with this number. */
+    /** Reads and verifies the whole file, and describes it as the segment with this number. */
     Summary summary(int number) throws IOException {
-        while (next() != null) {
-            // Reading verifies the checksums.
+        long digest = 0;
+        for (var batch = next(); batch != null; batch = next()) {
+            digest += begin.getWhole() ? batch.stream().mapToLong(RowDigest::of).sum() : 0;
         }
-        var segment = new Segment(number, !begin.getWhole(), counted, at, Long.toHexString(whole.getValue()));
+        var segment = new Segment(
+                number,
+                !begin.getWhole(),
+                counted,
+                at,
+                Long.toHexString(whole.getValue()),
+                begin.getWhole() ? Long.toHexString(digest) : "");
         return new Summary(segment, begin, requireNonNull(end));
     }
 

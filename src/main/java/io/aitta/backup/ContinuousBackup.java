@@ -9,6 +9,7 @@ import io.aitta.backup.Manifest.Scope;
 import io.aitta.client.AittaException;
 import io.aitta.common.Backoff;
 import io.aitta.common.Exceptions;
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import java.io.IOException;
@@ -455,21 +456,28 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /**
-     * Reports to the cluster up to which time the backup can be restored. Nothing is reported while a gap in the log
-     * awaits a new full backup, so the lag that the cluster shows grows meanwhile.
+     * Reports to the cluster up to which time the backup can be restored. While a gap in the log awaits a new full
+     * backup, the report says so, and has the time of the last full backup, so that the lag grows.
      */
     private void record() {
         Base last = base;
         Header newest = shipper.progress().newest();
         long until = newest.completeUntil(options.scope());
-        if (!options.scope().tablesOnly() && last != null && reachesEndOfLog(last) && until > 0) {
-            listener.record(RecordBackupRequest.newBuilder()
-                    .setLocation(repository.location())
-                    .setNumber(last.manifest().number())
-                    .setStartedMillis(until)
-                    .setContinuous(true)
-                    .build());
+        // The time is 0 if a table could not be read yet.
+        if (options.scope().tablesOnly() || last == null || until == 0 && reachesEndOfLog(last)) {
+            return;
         }
+        var report = RecordBackupRequest.newBuilder()
+                .setLocation(repository.location())
+                .setNumber(last.manifest().number())
+                .setStartedMillis(until)
+                .setContinuous(true);
+        if (!reachesEndOfLog(last)) {
+            // A wrong clock may have dated the full backup into the future, and the cluster rejects such a time.
+            report.setProblem(BackupProblem.BACKUP_PROBLEM_GAP)
+                    .setStartedMillis(Math.min(last.manifest().startedMillis(), newest.readMillis()));
+        }
+        listener.record(report.build());
     }
 
     @Override

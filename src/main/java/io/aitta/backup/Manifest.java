@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -201,8 +202,13 @@ public record Manifest(
      * @param events the number of changes, or of keys
      * @param bytes the size of the file, which is compressed
      * @param crc32c the checksum of the file, in hexadecimal
+     * @param digest the {@link RowDigest} of its rows, in hexadecimal. Empty if it has changes, or is of release 0.2.0
      */
-    public record Segment(int number, boolean changes, long events, long bytes, String crc32c) {}
+    public record Segment(int number, boolean changes, long events, long bytes, String crc32c, String digest) {
+        public Segment {
+            digest = digest == null ? "" : digest;
+        }
+    }
 
     /**
      * The backup of one partition. It is one logical file, which is stored in segments. A full backup has segments of
@@ -238,13 +244,26 @@ public record Manifest(
             List<Segment> segments) {
         public PartitionFile {
             segments = segments == null
-                    ? List.of(new Segment(0, base != 0, events, bytes, crc32c))
+                    ? List.of(new Segment(0, base != 0, events, bytes, crc32c, ""))
                     : List.copyOf(segments);
         }
 
         /** Whether this is a full rather than an incremental backup of the partition. */
         public boolean holdsAllData() {
             return base == 0;
+        }
+
+        /** The {@link RowDigest} of all rows as they were read; empty if the file is of release 0.2.0. */
+        public OptionalLong digest() {
+            var digests = segments.stream()
+                    .filter(segment -> !segment.changes())
+                    .map(Segment::digest)
+                    .toList();
+            return digests.isEmpty() || digests.contains("")
+                    ? OptionalLong.empty()
+                    : OptionalLong.of(digests.stream()
+                            .mapToLong(digest -> Long.parseUnsignedLong(digest, 16))
+                            .sum());
         }
 
         /** The position at which the file ends. */

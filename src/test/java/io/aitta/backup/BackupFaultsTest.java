@@ -404,7 +404,7 @@ class BackupFaultsTest {
         var target = new SimulatedTarget();
         target.losesWrite = true;
         assertThatThrownBy(() -> world.restore("", target, world.temporary))
-                .hasMessageContainingAll("has only 4 keys, although 5", "--overwrite");
+                .hasMessageContainingAll("has 4 strings and elements instead of 5", "--overwrite");
         assertThat(world.restore("", target, world.temporary).content()).isEqualTo(world.node.content());
     }
 

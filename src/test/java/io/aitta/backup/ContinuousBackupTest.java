@@ -13,6 +13,7 @@ import io.aitta.cli.Shell;
 import io.aitta.cli.keys.EveryType;
 import io.aitta.client.AittaException;
 import io.aitta.client.KeyRange;
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.StoredScript;
@@ -316,7 +317,7 @@ class ContinuousBackupTest extends BackupFixture {
             backup.backUpIfDue();
             var tooEarly = shell.runLine("backup verify --deep " + root);
             assertThat(tooEarly.status()).isEqualTo(1);
-            assertThat(tooEarly.err()).contains("'aitta backup create --full' adds one");
+            assertThat(tooEarly.err()).contains("with --full adds a full backup");
             redis.run("HDEL packed a");
             redis.fill();
             splitTable("t", 3);
@@ -414,7 +415,11 @@ class ContinuousBackupTest extends BackupFixture {
         assertThat(restored("u", inGap)).isEqualTo(content("u"));
         reports.clear();
         backup.report();
-        assertThat(reports).as("the lag must grow").isEmpty();
+        assertThat(reports).singleElement().satisfies(report -> {
+            assertThat(report.getProblem()).isEqualTo(BackupProblem.BACKUP_PROBLEM_GAP);
+            assertThat(report.getStartedMillis()).as("the lag must grow").isLessThanOrEqualTo(beforeGap);
+        });
+        reports.clear();
 
         backup.backUpIfDue();
         put("t", "key-4", "after the full backup");

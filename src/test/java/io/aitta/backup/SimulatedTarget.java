@@ -1,5 +1,6 @@
 package io.aitta.backup;
 
+import com.google.protobuf.ByteString;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.restore.RestoreTarget;
 import io.aitta.proto.v1.StoredScript;
@@ -14,6 +15,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
 
 /** A cluster in memory, into which strings are restored. */
 final class SimulatedTarget implements RestoreTarget {
@@ -25,7 +27,11 @@ final class SimulatedTarget implements RestoreTarget {
 
     @Override
     public Optional<Table> table(String name) {
-        return Optional.of(Table.newBuilder().setName(name).setReplicas(1).build())
+        return Optional.of(Table.newBuilder()
+                        .setName(name)
+                        .setPartitions(SimulatedNode.MAX_PARTITIONS)
+                        .setReplicas(1)
+                        .build())
                 .filter(table -> content.containsKey(name));
     }
 
@@ -40,8 +46,16 @@ final class SimulatedTarget implements RestoreTarget {
     }
 
     @Override
-    public long countKeys(String table, Runnable afterKey) {
-        return content.get(table).size();
+    public void read(String table, BiConsumer<Row, OptionalLong> receiver) {
+        content.get(table)
+                .forEach((key, value) -> receiver.accept(
+                        new Row(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8(value), OptionalLong.empty()),
+                        OptionalLong.empty()));
+    }
+
+    @Override
+    public List<String> users() {
+        return List.of();
     }
 
     @Override

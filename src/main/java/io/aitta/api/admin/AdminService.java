@@ -8,6 +8,7 @@ import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.ChangeUserResponse;
@@ -305,7 +306,7 @@ record AdminService(
     @Override
     public CompletionStage<ChangeResponse> recordBackup(RecordBackupRequest request) {
         return commands.change(request, call).thenApply(response -> {
-            if (request.getContinuous()) {
+            if (request.getContinuous() && request.getProblem() != BackupProblem.BACKUP_PROBLEM_GAP) {
                 continuousBackup.accept(request.getStartedMillis());
             }
             return response;

@@ -28,6 +28,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
@@ -685,12 +686,25 @@ final class CheckRules {
     }
 
     /**
-     * Reports an overdue backup. The verdict stays healthy, because the cluster does not know how often the operator
-     * means to back up.
+     * Reports a backup that is overdue, is behind or has a gap. The verdict stays healthy, because the cluster does not
+     * know how often the operator means to back up, or whether the backup was ended on purpose.
      */
     private void backup(RecordBackupRequest last) {
         var age = Duration.ofMillis(cluster.nowMillis() - last.getStartedMillis());
-        if (age.compareTo(MAX_BACKUP_SKEW.negated()) < 0) {
+        if (last.getProblem() == BackupProblem.BACKUP_PROBLEM_GAP) {
+            add(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_BACKUP,
+                    "the continuous backup in " + last.getLocation() + " has a gap, so the newest changes cannot be"
+                            + " restored. 'aitta backup create --follow' closes the gap with a full backup; check that"
+                            + " it still runs. 'aitta backup show' tells which times can be restored");
+        } else if (last.getProblem() == BackupProblem.BACKUP_PROBLEM_BEHIND) {
+            add(
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_BACKUP,
+                    "the continuous backup in " + last.getLocation() + " has fallen behind; check the output of"
+                            + " 'aitta backup create --follow'. 'aitta backup show' tells how far each table has come");
+        } else if (age.compareTo(MAX_BACKUP_SKEW.negated()) < 0) {
             add(
                     CHECK_VERDICT_HEALTHY,
                     CHECK_KIND_BACKUP,

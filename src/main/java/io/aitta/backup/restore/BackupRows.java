@@ -46,8 +46,6 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
     @SuppressWarnings("NullAway.Init")
     private RowSplitter parts;
 
-    private long lastingKeys;
-
     BackupRows(Replay replay) {
         this.replay = replay;
     }
@@ -61,11 +59,6 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
         return (key, row) -> key.expiresAtMillis.orElse(Long.MAX_VALUE) <= clock.millis()
                 ? CompletableFuture.completedStage(false)
                 : sink.write(key, row);
-    }
-
-    /** The number of keys so far that never expire, neither as a whole nor field by field. */
-    long lastingKeys() {
-        return lastingKeys;
     }
 
     @Override
@@ -86,9 +79,6 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
         }
         endCollection();
         var key = Key.of(event);
-        if (key.expiresAtMillis.isEmpty() && !ReplayedRows.hasExpiringFields(event)) {
-            lastingKeys++;
-        }
         if (event.getKind() == Event.Kind.KIND_SET) {
             receiver.accept(key, new Row(key.name, event.getValue(), OptionalLong.empty()));
         } else {

@@ -90,6 +90,14 @@ final class ChangeSpool {
         return parts;
     }
 
+    /** A cleaner of the temporary directory may have deleted the file, which the next append has created again. */
+    private void checkComplete(long read) {
+        if (read != events) {
+            var lost = new IOException("'" + file + "' has " + read + " changes instead of " + events);
+            throw ScratchDirectory.unusable(lost.getMessage(), lost);
+        }
+    }
+
     long events() {
         return events;
     }
@@ -105,14 +113,17 @@ final class ChangeSpool {
         return new EventReader() {
             private Iterator<Event> frame = Collections.emptyIterator();
             private long reported;
+            private long read;
 
             @Override
             public @Nullable Event next() throws IOException {
                 while (!frame.hasNext()) {
                     var changes = EventFrames.read(in);
                     if (changes == null) {
+                        checkComplete(read);
                         return null;
                     }
+                    read += changes.size();
                     progress.accept(in.getCount() - reported);
                     reported = in.getCount();
                     frame = changes.iterator();

@@ -32,10 +32,10 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Restores tables to their state in a backup, or at a time in the log,
- * and then scripts and users. {@link RestorePlanner} finds the files. The restore verifies them and checks the
- * target tables, and writes only if nothing is wrong. If it is to delete data, it also makes a dry run. After writing a
- * table, it counts the table's keys. Only {@link #stop} may be called from other threads.
+ * Restores tables to their state in a backup, or at a time in the log, and then scripts and users.
+ * {@link RestorePlanner} finds the files. The restore verifies them and checks the target tables, and writes only if
+ * nothing is wrong. If it is to delete data, it also makes a dry run. After writing, it reads the tables back: see
+ * {@link ReadBack}. Only {@link #stop} may be called from other threads.
  */
 public final class Restore {
     private static final int TRIES = 10;
@@ -81,6 +81,7 @@ public final class Restore {
      * @param logUntilMillis the time before which all writes were restored with the help of a continuous backup's log,
      *     in Unix milliseconds; 0 if no log was used
      * @param expired the number of keys that were left out because they had expired
+     * @param notCompared the number of keys that were written but not compared, because they expire too soon
      * @param warnings a message for each thing that could not be restored as it was, such as a user or a number of
      *     replicas
      */
@@ -91,6 +92,7 @@ public final class Restore {
             long rows,
             long bytes,
             long expired,
+            long notCompared,
             int scripts,
             int users,
             List<String> warnings) {}
@@ -101,12 +103,13 @@ public final class Restore {
      */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
-    /** The passes over the files of the backup, in their order. */
+    /** The passes of a restore, in their order. */
     public enum Phase {
         READ_LOG,
         VERIFY,
         DRY_RUN,
-        WRITE
+        WRITE,
+        READ_BACK
     }
 
     /**
@@ -114,7 +117,8 @@ public final class Restore {
      *
      * @param rows the keys that were written
      * @param bytes their size
-     * @param done the bytes of backup files that this phase has read so far; in READ_LOG, the number of batches
+     * @param done the bytes of backup files that this phase has read so far; in READ_LOG, the number of batches;
+     *     in READ_BACK, the size of the keys that were read
      * @param total the value of {@code done} at the end of this phase
      */
     public record State(Phase phase, long rows, long bytes, long done, long total) {}
@@ -146,6 +150,7 @@ public final class Restore {
     private final Options options;
     private final Consumer<State> listener;
     private final List<String> warnings = new ArrayList<>();
+    private final Omissions omissions;
 
     private Phase phase = Phase.READ_LOG;
 
@@ -165,6 +170,7 @@ public final class Restore {
         this.target = target;
         this.options = options;
         this.listener = listener;
+        this.omissions = new Omissions(target, warnings::add);
     }
 
     /**
@@ -174,10 +180,15 @@ public final class Restore {
         stopped = true;
     }
 
+    /** The warnings so far, as in {@link Result}. After a failure, they tell in which state the tables are. */
+    public List<String> warnings() {
+        return List.copyOf(warnings);
+    }
+
     /**
      * Restores the tables.
      *
-     * @throws BackupException if the restore was rejected, in which case nothing was written, or if it was stopped
+     * @throws BackupException if the restore was rejected or stopped, or a table differs from what was written
      * @throws AittaException if the cluster does not accept a request
      */
     public Result run() throws IOException {
@@ -206,7 +217,7 @@ public final class Restore {
     private Result restore(Manifest manifest, long logUntilMillis, List<Plan> plans, ClusterData clusterData)
             throws IOException {
         plans.forEach(this::checkTarget);
-        warnOfOmissions(manifest, plans);
+        omissions.ofScope(manifest, options.scope(), plans.stream().map(Plan::as).toList());
         verify(plans);
         var clock = clusterClock();
         if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
@@ -214,16 +225,26 @@ public final class Restore {
         }
         // The cluster may reject a table, so all are created or altered before any loses its data.
         var restored = plans.stream().map(this::prepare).toList();
-        begin(Phase.WRITE, plans.stream().mapToLong(Plan::bytes).sum());
-        for (Plan plan : plans) {
-            write(plan, clock);
+        var readBack = new ReadBack(target, clock);
+        writeAll(plans, clock, readBack);
+        int users;
+        try {
+            readAll(plans, readBack);
+            for (var script : clusterData.scripts()) {
+                checkStopped();
+                target.storeScript(script);
+            }
+            // Restore the users last, so that applications are kept out until their data is there.
+            users = restoreUsers(clusterData.users(), manifest.clusterId());
+            if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
+                omissions.ofUsers(clusterData.users());
+            }
+        } catch (RuntimeException failure) {
+            warnings.add("the restore is incomplete: all keys are written, but they may be unchecked, and scripts and"
+                    + " users may be missing. Repeat it with --overwrite");
+            throw failure;
         }
-        for (var script : clusterData.scripts()) {
-            checkStopped();
-            target.storeScript(script);
-        }
-        // Restore the users last, so that applications are kept out until their data is there.
-        int users = restoreUsers(clusterData.users(), manifest.clusterId());
+        readBack.check();
         return new Result(
                 manifest.number(),
                 logUntilMillis,
@@ -231,9 +252,38 @@ public final class Restore {
                 totals.written(),
                 totals.bytes(),
                 totals.leftOut(),
+                totals.written() - readBack.comparedKeys(),
                 clusterData.scripts().size(),
                 users,
-                List.copyOf(warnings));
+                warnings());
+    }
+
+    private void writeAll(List<Plan> plans, InstantSource clock, ReadBack readBack) throws IOException {
+        begin(Phase.WRITE, plans.stream().mapToLong(Plan::bytes).sum());
+        for (int i = 0; i < plans.size(); i++) {
+            Plan plan = plans.get(i);
+            try {
+                write(plan, clock, readBack.of(plan.as()));
+            } catch (IOException | RuntimeException failure) {
+                warnings.add("the restore is incomplete: it has written " + i + " of " + plans.size()
+                        + " tables, and table '" + plan.as() + "' may lack keys. Repeat it with --overwrite");
+                throw failure;
+            }
+        }
+        if (readBack.expiredFields() > 0) {
+            warnings.add(readBack.expiredFields() + " fields of hashes are left out, because they have expired");
+        }
+    }
+
+    private void readAll(List<Plan> plans, ReadBack readBack) {
+        begin(Phase.READ_BACK, totals.bytes());
+        for (Plan plan : plans) {
+            if (plan.exists() || totals.written() > 0) {
+                readBack.compare(plan.as(), bytes -> advance(Math.min(bytes, total - done)));
+            }
+        }
+        // The size of a row includes its key, and a collection is read in other parts than it was written in.
+        advance(total - done);
     }
 
     /** Creates the users, and returns how many of them now exist as they were in the backup. */
@@ -263,21 +313,6 @@ public final class Restore {
             }
         }
         return restored;
-    }
-
-    /** Says what a restore of all tables keeps, or cannot bring back. */
-    private void warnOfOmissions(Manifest backup, List<Plan> plans) {
-        if (options.scope().table().isPresent() || backup.scope().table().isPresent()) {
-            return;
-        }
-        if (backup.scope().tablesOnly() && !options.scope().tablesOnly()) {
-            warnings.add("no users and scripts are restored, because the backup was made with --tables-only");
-        }
-        for (String table : target.tables()) {
-            if (plans.stream().noneMatch(plan -> plan.as().equals(table))) {
-                warnings.add("table '" + table + "' is kept as it is, because the restored state does not have it");
-            }
-        }
     }
 
     private Plan plan(TableBackup table, int partitions, List<Part> parts) {
@@ -342,10 +377,10 @@ public final class Restore {
     private Restored prepare(Plan plan) {
         TableBackup table = plan.table();
         var existing = target.table(plan.as());
-        int partitions;
+        int partitions = table.sharded() ? options.partitions().orElse(plan.partitions()) : 1;
         int replicas;
+        omissions.ofTable(plan.as(), table, partitions, existing);
         if (existing.isEmpty()) {
-            partitions = table.sharded() ? options.partitions().orElse(plan.partitions()) : 1;
             replicas = Math.max(1, Math.min(table.replicas(), target.nodes()));
             target.create(plan.as(), table, partitions, replicas);
         } else {
@@ -374,7 +409,7 @@ public final class Restore {
         }
     }
 
-    private void write(Plan plan, InstantSource clock) throws IOException {
+    private void write(Plan plan, InstantSource clock, ValueDigest digest) throws IOException {
         checkStopped();
         if (hasValueLimit(plan)) {
             // The limit may have been lowered after larger values were written, so disable it until they are restored.
@@ -386,35 +421,21 @@ public final class Restore {
             }
             var sink =
                     BackupRows.unlessExpired((key, row) -> target.write(plan.as(), row, key.expiresAtMillis()), clock);
-            var rows = rowsOf(plan);
+            // The pump may pass a row to the sink more than once, so the digest takes it from the source.
+            Pump.Source<BackupRows.Key> rows = (from, pump) -> rowsOf(plan).forEach((key, row) -> {
+                digest.add(row, key.expiresAtMillis());
+                pump.write(key, row);
+            });
             Totals written = pump(rows, sink, now -> {
                 ofTable = now;
                 advance(0);
             });
             totals = totals.plus(written);
             ofTable = Totals.NONE;
-            checkWritten(plan.as(), rows.lastingKeys(), written.written());
         } finally {
             if (hasValueLimit(plan)) {
                 target.alter(plan.as(), plan.table());
             }
-        }
-    }
-
-    /**
-     * Counts the keys of a table that was just written.
-     *
-     * @param lasting how many of the written keys cannot have expired
-     */
-    private void checkWritten(String table, long lasting, long written) {
-        long found = written == 0 ? 0 : target.countKeys(table, this::checkStopped);
-        if (found < lasting) {
-            throw new BackupException("table '" + table + "' has only " + found + " keys, although " + lasting
-                    + " that never expire were written. Stop the clients that write to it, and restore it again with"
-                    + " --overwrite");
-        } else if (found > written) {
-            warnings.add("table '" + table + "' has " + found + " keys, but only " + written
-                    + " were restored; a client has written to it meanwhile");
         }
     }
 
@@ -430,7 +451,7 @@ public final class Restore {
      * Sends all rows of a table to {@code sink}. Any failure aborts this, and it cannot be resumed: a table that has
      * only some of its keys must be restored again with {@code --overwrite}.
      */
-    private Totals pump(BackupRows rows, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow)
+    private Totals pump(Pump.Source<BackupRows.Key> rows, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow)
             throws IOException {
         var pump = new Pump<BackupRows.Key>(
                 sink,
@@ -447,7 +468,7 @@ public final class Restore {
     private void checkStopped() {
         if (stopped) {
             throw new BackupException(
-                    phase == Phase.WRITE
+                    phase == Phase.WRITE || phase == Phase.READ_BACK
                             ? "the restore was stopped and is incomplete; --overwrite deletes its data and starts again"
                             : "the restore was stopped before it had changed anything");
         }

@@ -1,9 +1,8 @@
 package io.aitta.backup.restore;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Lists;
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
-import com.google.protobuf.ByteString;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog.Head;
@@ -13,73 +12,44 @@ import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.RestorableRanges;
+import io.aitta.backup.RowDigest;
 import io.aitta.backup.restore.ChangeReplay.Part;
-import io.aitta.transfer.Row;
+import io.aitta.backup.restore.PartitionDigests.Sum;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Proves without a cluster that a continuous backup restores what the cluster had. It rolls the previous backup forward
- * with the log, as a restore does, to the log index at which the newest full backup has read each partition. Both must
- * then have the same digest. The full backup comes from the store and the log from the binlog, so a fault on either
- * path shows. For one use by one thread.
+ * Proves without a cluster that a backup restores what the cluster had. The newest full backup has the
+ * {@link RowDigest} of each partition, and two replays must reproduce it: one of that backup itself, and one of the
+ * previous backup with the log, up to the log index at which the partition was read. The digest comes from the store
+ * and the log from the binlog, so a fault on either path shows. For one use by one thread.
  */
 public final class RestoreDrill {
+    private static final String ADVICE = "'aitta backup create' with --full adds a full backup to compare with";
+
     /**
-     * @param base the number of the backup that was rolled forward
+     * @param base the number of the backup that was rolled forward; 0 if there is none
      * @param full the number of the full backup that it was compared with
-     * @param partitions how many partitions were compared
+     * @param partitions how many partitions were rolled forward and compared
      * @param keys the number of keys in those partitions
-     * @param problems a sentence for each partition that differs
-     * @param skipped a sentence for each table that could not be compared
+     * @param problems a sentence for each partition that differs, or for the file that has stopped the drill
+     * @param skipped a sentence for everything that could not be compared
      */
     public record Report(int base, int full, int partitions, long keys, List<String> problems, List<String> skipped) {}
 
-    /** What a restore would write. It does not depend on the order of the keys, or on how they are stored. */
-    private static final class Digest {
-        private long keys;
-        private long sum;
-
-        /** The hash of the key whose rows are arriving; null if there is none. */
-        private @Nullable Hasher hasher;
-
-        void add(BackupRows.Key key, Row row) {
-            if (hasher == null || row.offset() == 0) {
-                endKey();
-                hasher = Hashing.murmur3_128().newHasher();
-                put(hasher, key.name());
-                hasher.putInt(row.type().getNumber())
-                        .putLong(key.expiresAtMillis().orElse(0));
-            }
-            for (var element : row.elements()) {
-                hasher.putInt(element.items().size());
-                for (ByteString item : element.items()) {
-                    put(hasher, item);
-                }
-            }
-        }
-
-        private static void put(Hasher hasher, ByteString bytes) {
-            hasher.putInt(bytes.size()).putBytes(bytes.asReadOnlyByteBuffer());
-        }
-
-        void endKey() {
-            if (hasher != null) {
-                keys++;
-                sum += hasher.hash().asLong();
-                hasher = null;
-            }
-        }
-    }
+    private record Id(String table, int partition) {}
 
     private final BackupRepository repository;
     private final Path temporary;
     private final LongConsumer progress;
+    private final PartitionDigests digests;
+    private final Map<Id, Sum> expected = new HashMap<>();
     private final List<String> problems = new ArrayList<>();
     private final List<String> skipped = new ArrayList<>();
     private int partitions;
@@ -93,39 +63,92 @@ public final class RestoreDrill {
         this.repository = repository;
         this.temporary = temporary;
         this.progress = progress;
+        this.digests = new PartitionDigests(repository.storage(), temporary, progress);
     }
 
     /**
-     * Returns empty if the repository lacks a log, or a full backup that follows another backup.
+     * Returns empty if the repository has no full backup.
      *
-     * @throws BackupException if a file is corrupt, or the temporary directory fails
+     * @throws BackupException if the temporary directory fails, or no batch of the log can be read
      */
     public Optional<Report> run() throws IOException {
         var catalog = repository.catalog();
-        var log = repository.log();
-        Head head = log.head(log.list()).orElse(null);
-        if (head == null) {
-            return Optional.empty();
-        }
-        var newestFirst = Lists.reverse(RestorableRanges.basesOf(head, catalog)).stream()
-                .dropWhile(backup -> !backup.holdsAllData())
-                .toList();
-        if (newestFirst.size() < 2) {
+        var head = repository.log().head(repository.log().list());
+        var backups = head.map(end -> RestorableRanges.basesOf(end, catalog))
+                .filter(bases -> !bases.isEmpty())
+                .orElse(catalog.manifests());
+        var newestFirst =
+                Lists.reverse(backups).stream().filter(Manifest::holdsAllData).toList();
+        if (newestFirst.isEmpty()) {
             return Optional.empty();
         }
         Manifest full = newestFirst.get(0);
-        Manifest base = newestFirst.get(1);
+        var base = newestFirst.stream().skip(1).findFirst().filter(found -> head.isPresent());
+        try {
+            replay(full);
+            if (base.isPresent()) {
+                rollForward(head.orElseThrow(), base.get(), full);
+            } else {
+                skipped.add("no changes are replayed, because no log leads from an earlier full backup to backup "
+                        + full.number() + "; " + ADVICE);
+            }
+        } catch (BackupException.Corrupt corrupt) {
+            problems.add("the drill has stopped, because " + corrupt.getMessage());
+        } catch (BackupException.Forked fork) {
+            skipped.add("no changes are replayed, because " + fork.getMessage() + "; " + ADVICE);
+        }
+        return Optional.of(new Report(
+                base.map(Manifest::number).orElse(0),
+                full.number(),
+                partitions,
+                keys,
+                List.copyOf(problems),
+                List.copyOf(skipped)));
+    }
+
+    private void replay(Manifest full) throws IOException {
+        for (TableBackup table : full.tables()) {
+            for (PartitionFile file : table.files()) {
+                var found = digests.of(new BackupFile(full.directory(), table, file));
+                expected.put(new Id(table.name(), file.partition()), found.sum());
+                if (!found.isAsRecorded()) {
+                    problems.add(describe(table, file) + " is not restored with the digest that backup " + full.number()
+                            + " has recorded. Do not rely on that backup; " + ADVICE);
+                }
+            }
+        }
+    }
+
+    private void rollForward(Head head, Manifest base, Manifest full) throws IOException {
         var end = new LogEnd.AtBatch(head.listing().last());
         try (var staged = new StagedLog(base, base.scope(), end, temporary)) {
-            staged.read(log, head, (done, total) -> progress.accept(0), header -> isEnough(staged, full, header));
+            staged.read(
+                    repository.log(),
+                    head,
+                    (done, total) -> progress.accept(0),
+                    header -> isEnough(staged, full, header));
             for (TableBackup table : full.tables()) {
-                compare(staged, base, full, table);
+                var logged = staged.table(table).filter(found -> found.reaches(table));
+                if (logged.isPresent()) {
+                    compare(logged.get().parts(), base, full, table);
+                } else {
+                    skipped.add("table '" + table.name() + "' is not compared, because "
+                            + whyNotReached(head, base, full, table));
+                }
             }
-        } catch (BackupException.Forked fork) {
-            skipped.add(fork.getMessage());
         }
-        return Optional.of(
-                new Report(base.number(), full.number(), partitions, keys, List.copyOf(problems), List.copyOf(skipped)));
+    }
+
+    private static String whyNotReached(Head head, Manifest base, Manifest full, TableBackup table) {
+        // The batch that follows the backup's end may have been read before that end.
+        boolean isTooEarly = head.newest().behind().containsKey(table.name())
+                || full.log()
+                        .filter(span -> head.listing().last() <= span.end().batch() + 1)
+                        .isPresent();
+        return isTooEarly
+                ? "the log has not caught up yet with backup " + full.number()
+                        + "; wait for the continuous backup, or for the next 'aitta backup create' without --full"
+                : "the log has a gap between backup " + base.number() + " and backup " + full.number() + "; " + ADVICE;
     }
 
     private static boolean isEnough(StagedLog staged, Manifest full, Header header) {
@@ -139,42 +162,25 @@ public final class RestoreDrill {
                         .isPresent());
     }
 
-    private void compare(StagedLog staged, Manifest base, Manifest full, TableBackup table)
-            throws IOException {
-        var logged = staged.table(table).filter(found -> found.reaches(table));
-        if (logged.isEmpty()) {
-            skipped.add("table '" + table.name() + "' is not compared, because the log does not lead from backup "
-                    + base.number() + " to backup " + full.number() + ": it has a gap, or has not caught up yet");
-            return;
-        }
-        var parts = logged.get().parts();
+    private void compare(List<Part> parts, Manifest base, Manifest full, TableBackup table) throws IOException {
         for (PartitionFile file : table.files()) {
-            var stored = Optional.of(new BackupFile(full.directory(), table, file));
-            Digest expected = digestOf(List.of(new Part(file.slots(), stored, Optional.empty(), Part.ALL_CHANGES)));
-            Digest replayed = digestOf(parts.stream()
+            Sum wanted = requireNonNull(expected.get(new Id(table.name(), file.partition())));
+            Sum replayed = digests.of(parts.stream()
                     .flatMap(part -> part.slots().intersection(file.slots()).stream()
                             .map(slots -> new Part(slots, part.full(), part.logged(), file.index())))
                     .toList());
             partitions++;
-            keys += expected.keys;
-            if (replayed.keys != expected.keys || replayed.sum != expected.sum) {
-                problems.add("partition " + file.partition() + " of table '" + table.name() + "' differs: backup "
-                        + full.number() + " has " + expected.keys + " keys, and backup " + base.number()
-                        + " with the log gives " + replayed.keys + ", with another digest. Do not rely on the times"
-                        + " between these backups; --until " + full.number() + " restores the later one");
+            keys += wanted.keys();
+            if (replayed.digest() != wanted.digest()) {
+                problems.add(describe(table, file) + " differs: backup " + full.number() + " has " + wanted.keys()
+                        + " keys, and backup " + base.number() + " with the log gives " + replayed.keys()
+                        + ", with another digest. Do not rely on the times between these backups; 'aitta restore' with"
+                        + " --until " + full.number() + " restores the later one");
             }
         }
     }
 
-    private Digest digestOf(List<Part> parts) throws IOException {
-        var digest = new Digest();
-        new BackupRows(events -> {
-                    for (Part part : parts) {
-                        new ChangeReplay(repository.storage(), temporary, part, progress).run(events);
-                    }
-                })
-                .forEach(digest::add);
-        digest.endKey();
-        return digest;
+    private static String describe(TableBackup table, PartitionFile file) {
+        return "partition " + file.partition() + " of table '" + table.name() + "'";
     }
 }

@@ -16,6 +16,7 @@ import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
@@ -34,6 +35,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 
 /** The cluster that a backup is restored to. Thread-safe; throws {@link AittaException}. */
 public interface RestoreTarget {
@@ -45,8 +47,15 @@ public interface RestoreTarget {
 
     boolean isEmpty(String table);
 
-    /** @param afterKey is called for each key, and may throw to abort */
-    long countKeys(String table, Runnable afterKey);
+    /**
+     * Reads all keys of a table from the primaries, in any order.
+     *
+     * @param receiver gets each row, and its key's expiry time as in {@link #write}. It may throw to abort
+     */
+    void read(String table, BiConsumer<Row, OptionalLong> receiver);
+
+    /** The names of the users that are stored in the cluster. */
+    List<String> users();
 
     /** The cluster time, which governs key expiry. The local clock may differ. */
     Instant now();
@@ -120,19 +129,15 @@ public interface RestoreTarget {
         }
 
         @Override
-        public long countKeys(String table, Runnable afterKey) {
-            var scan = client.table(table)
-                    .withDeadline(LONG)
-                    .withConsistency(Consistency.STRONG)
-                    .scan(KeyRange.all(), ScanOptions.DEFAULT.keysOnly());
-            try (scan) {
-                long keys = 0;
-                for (; scan.hasNext(); scan.next()) {
-                    keys++;
-                    afterKey.run();
-                }
-                return keys;
-            }
+        public void read(String table, BiConsumer<Row, OptionalLong> receiver) {
+            new TableReader(client.table(table).withDeadline(LONG).withConsistency(Consistency.STRONG), receiver).run();
+        }
+
+        @Override
+        public List<String> users() {
+            return admin(deadline).listUsers(ListUsersRequest.getDefaultInstance()).getUsersList().stream()
+                    .map(User::getName)
+                    .toList();
         }
 
         @Override

@@ -57,7 +57,7 @@ final class ScratchDirectory implements AutoCloseable {
 
     static BackupException unusable(@Nullable String why, Exception cause) {
         return new BackupException(
-                "this restore needs a temporary database, which failed: " + why
+                "replaying the changes needs a temporary database, which failed: " + why
                         + ". Choose another temporary directory with --temp-dir",
                 cause);
     }

@@ -3,6 +3,7 @@
  * {@code RestorePlanner} has chosen, and writes their rows to a {@code RestoreTarget}. {@code ChangeReplay} computes a
  * partition's rows from a full backup and the later changes. {@code StagedLog} first sorts the log of a continuous
  * backup by partition. {@link io.aitta.backup.restore.RestoreDrill} does the same without a cluster, and compares the
- * result with a later full backup.
+ * result with the digests of a later full backup. {@code ReadBack} compares the restored tables with what was written,
+ * and {@code Omissions} names what a restore keeps or cannot set.
  */
 package io.aitta.backup.restore;

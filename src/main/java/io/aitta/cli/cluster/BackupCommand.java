@@ -305,15 +305,16 @@ final class BackupCommand extends CommandGroup {
                 "Reads all backups in a location and reports what is corrupt or missing.",
                 "It also reads the log of changes, and checks that each batch continues the one before. The exit "
                         + "code is 3 if there is a problem. This needs no cluster.",
-                "--deep adds a restore drill: it replays the log on top of the previous backup, and compares each "
-                        + "partition with the newest full backup. The exit code is 1 if a table cannot be compared.",
+                "--deep adds a restore drill. It replays the newest full backup, and then the previous one with the log. "
+                        + "Both must give the digest that the newest one has recorded for each partition. The exit code is "
+                        + "1 if something cannot be compared.",
                 S3_HELP
             },
             footerHeading =
                     "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\",\"drill\":{\"base\",\"full\",\"partitions\",\"keys\",\"problems\":[..],\"skipped\":[..]}}; interrupted is true if there is an unfinished backup",
             footer = {"  aitta backup verify /backups/shop", "  aitta backup verify s3://backups/shop --deep"})
     static final class VerifyCommand extends BackupFilesCommand {
-        @Option(names = "--deep", description = "Also replay a continuous backup, and compare the result.")
+        @Option(names = "--deep", description = "Also replay the backups, and compare the digests.")
         private boolean deep;
 
         @Option(
@@ -331,6 +332,8 @@ final class BackupCommand extends CommandGroup {
             var report = new BackupVerifier(
                             backups, now -> progress.update(now.files(), now.bytes(), now.bytes(), now.totalBytes()))
                     .run();
+            // The drill may fail on one of these problems.
+            report.problems().forEach(this::warn);
             var drill = deep ? drill(backups, report) : Optional.<RestoreDrill.Report>empty();
             progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
@@ -339,13 +342,8 @@ final class BackupCommand extends CommandGroup {
             if (report.interrupted()) {
                 warn("there is also an unfinished backup, which cannot be restored");
             }
-            report.problems().forEach(this::warn);
             drill.ifPresent(found -> found.problems().forEach(this::warn));
             drill.ifPresent(found -> found.skipped().forEach(this::warn));
-            if (deep && drill.isEmpty()) {
-                warn("nothing is replayed, because that needs a continuous backup with two full backups. While it"
-                        + " runs, 'aitta backup create --full' adds one");
-            }
             int problems = report.problems().size()
                     + drill.map(found -> found.problems().size()).orElse(0);
             printResult(
@@ -376,6 +374,9 @@ final class BackupCommand extends CommandGroup {
         }
 
         private static String describe(RestoreDrill.Report drill) {
+            if (drill.partitions() == 0) {
+                return "; no changes were compared with backup " + drill.full();
+            }
             return "; compared backup " + drill.base() + " and the log with backup " + drill.full() + " in "
                     + Text.count(drill.partitions(), "partition") + ", " + drill.keys() + " keys";
         }
@@ -416,7 +417,7 @@ final class BackupCommand extends CommandGroup {
             "sharded","replicas","events","bytes","files":[{"partition","slots","splits",\
             "base","after_index","index",\
             "timestamp_millis","events","bytes","crc32c","segments":[{"number","changes","events","bytes",\
-            "crc32c"}]}]}]}; an incremental backup has "base", "batch" and "tables":[{"name","partitions","events"}]
+            "crc32c","digest"}]}]}]}; an incremental backup has "base", "batch" and "tables":[{"name","partitions","events"}]
             """,
             footer = {"  aitta backup describe /backups/shop", "  aitta -o json backup describe /backups/shop 2"})
     static final class DescribeCommand extends BackupFilesCommand {

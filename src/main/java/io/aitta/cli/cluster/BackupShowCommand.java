@@ -2,6 +2,7 @@ package io.aitta.cli.cluster;
 
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.Manifest;
+import io.aitta.backup.MissingFiles;
 import io.aitta.backup.RestorableRanges;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.text.Json;
@@ -17,7 +18,8 @@ import picocli.CommandLine.Command;
             "Shows the times that continuous or incremental backups can restore.",
             "'restore --until' accepts any time in these ranges. There are several if changes were lost before they "
                     + "were shipped, or if the clock jumped. With --table, only that table counts. The exit code is 1 if no time can be "
-                    + "restored. This needs no cluster, and does not verify the files.",
+                    + "restored, and 3 if the listing shows that files are missing. This needs no cluster, and does not verify "
+                    + "the files.",
             BackupCommand.S3_HELP
         },
         footerHeading =
@@ -29,10 +31,15 @@ final class BackupShowCommand extends BackupCommand.BackupFilesCommand {
     @Override
     int run(BackupRepository backups) throws IOException {
         var catalog = backups.catalog();
-        catalog.unreadable().values().forEach(corrupt -> warn(corrupt.getMessage()));
+        var missing = MissingFiles.in(backups, catalog);
+        missing.forEach(this::warn);
         var restorable = RestorableRanges.of(backups, catalog, new Manifest.Scope(tableOption(), false))
                 .orElseThrow(() -> BackupCommand.noContinuousBackup(backups, tableOption()));
         print(() -> text(restorable), () -> Json.of(restorable));
+        if (!missing.isEmpty()) {
+            warn("some of these times may not be restorable; 'aitta backup verify' names all files that are affected");
+            return ExitStatus.REJECTED_OR_UNAVAILABLE;
+        }
         return restorable.ranges().isEmpty() ? ExitStatus.NOT_FOUND : ExitStatus.DONE;
     }
 

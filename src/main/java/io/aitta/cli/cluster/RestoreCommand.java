@@ -40,11 +40,13 @@ import picocli.CommandLine.Parameters;
             "All files are verified first. If one is corrupt, nothing is written. Before --overwrite deletes anything, "
                     + "a dry run computes all keys and checks that the cluster accepts their sizes. If the log of a "
                     + "continuous backup lacks changes that are needed, the command fails, and names a state that can be restored.",
+            "At the end, the tables are read back. The exit code is 3 if one differs from what was written, so keep "
+                    + "clients from writing to them. A warning names whatever is left out or kept.",
             BackupCommand.S3_HELP
         },
         footerHeading =
                 """
-        JSON: {"number","log_until_millis","rows","bytes","expired","scripts","users","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","log_until_millis","rows","bytes","expired","not_compared","scripts","users","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -132,6 +134,9 @@ final class RestoreCommand extends AdminCliCommand {
             var result = restore.run();
             progress.finish(result.rows(), result.bytes());
             return report(result, progress.elapsed());
+        } catch (IOException | RuntimeException failure) {
+            restore.warnings().forEach(this::warn);
+            throw failure;
         }
     }
 
@@ -141,6 +146,7 @@ final class RestoreCommand extends AdminCliCommand {
             case VERIFY -> progress.update(now.done(), now.total(), () -> "verifying the backup");
             case DRY_RUN -> progress.update(now.done(), now.total(), () -> "dry run");
             case WRITE -> progress.update(now.rows(), now.bytes(), now.done(), now.total());
+            case READ_BACK -> progress.update(now.done(), now.total(), () -> "reading the tables back");
         }
     }
 
@@ -165,7 +171,11 @@ final class RestoreCommand extends AdminCliCommand {
                         + (result.logUntilMillis() > 0
                                 ? " and its log until " + Instant.ofEpochMilli(result.logUntilMillis())
                                 : "")
-                        + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "") + ", in "
+                        + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "")
+                        + (result.notCompared() > 0
+                                ? ", did not compare " + result.notCompared() + " that expire soon"
+                                : "")
+                        + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));
     }

@@ -1,5 +1,6 @@
 package io.aitta.topology.rules;
 
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.topology.Topology;
@@ -21,13 +22,17 @@ final class BackupRules {
      */
     private static final long CONTINUOUS_RECORD_MILLIS = 10 * 60_000;
 
+    /** With a longer lag, a continuous backup is behind. The alert in deploy/prometheus has the same limit. */
+    private static final long MAX_LAG_MILLIS = 2 * 60_000;
+
     private BackupRules() {}
 
     static void addTo(AdminRules rules) {
         rules.add(RecordBackupRequest.class, BackupRules::record);
     }
 
-    private static TopologyBuilder record(Topology topology, RecordBackupRequest backup, ByAdmin now) {
+    private static TopologyBuilder record(Topology topology, RecordBackupRequest request, ByAdmin now) {
+        var backup = withLag(request, now);
         String location = backup.getLocation();
         Validation.rejectField(
                 location.isEmpty()
@@ -45,13 +50,22 @@ final class BackupRules {
                 isInFuture(backup, now),
                 ErrorReason.BAD_OPTION,
                 "the backup's time is in the future; check the clocks of the nodes");
-        // If a wrong clock has given the last backup a time in the future, later backups must still replace it.
-        boolean isOutdated = topology.lastBackup()
-                .filter(last -> !replaces(backup, last) && !isInFuture(last, now))
-                .isPresent();
         var next = topology.toBuilder();
-        if (isOutdated) {
-            return next;
+        // If a wrong clock has given the last backup a time in the future, later backups must still replace it.
+        var later = topology.lastBackup().filter(last -> !replaces(backup, last) && !isInFuture(last, now));
+        if (later.isPresent()) {
+            var last = later.get();
+            // The recorded time stays, because a backup with a problem may report an earlier one.
+            boolean isNews = backup.getContinuous()
+                    && location.equals(last.getLocation())
+                    && backup.getProblemValue() != last.getProblemValue();
+            return isNews
+                    ? next.lastBackup(last.toBuilder()
+                                    .setContinuous(true)
+                                    .setProblemValue(backup.getProblemValue())
+                                    .build())
+                            .describe("the continuous backup to %s %s", location, describe(backup.getProblem()))
+                    : next;
         }
         return next.lastBackup(backup)
                 .describe(
@@ -68,6 +82,26 @@ final class BackupRules {
                 && backup.getNumber() == last.getNumber()
                 && backup.getLocation().equals(last.getLocation());
         return backup.getStartedMillis() - last.getStartedMillis() >= (isNextReport ? CONTINUOUS_RECORD_MILLIS : 1);
+    }
+
+    private static RecordBackupRequest withLag(RecordBackupRequest backup, ByAdmin now) {
+        boolean isBehind = backup.getContinuous()
+                && backup.getProblem() == BackupProblem.BACKUP_PROBLEM_UNSPECIFIED
+                && now.nowMillis() - backup.getStartedMillis() > MAX_LAG_MILLIS;
+        return isBehind
+                ? backup.toBuilder()
+                        .setProblem(BackupProblem.BACKUP_PROBLEM_BEHIND)
+                        .build()
+                : backup;
+    }
+
+    private static String describe(BackupProblem problem) {
+        return switch (problem) {
+            case BACKUP_PROBLEM_UNSPECIFIED -> "has caught up";
+            case BACKUP_PROBLEM_BEHIND -> "has fallen behind";
+            case BACKUP_PROBLEM_GAP -> "has a gap";
+            case UNRECOGNIZED -> "has a problem";
+        };
     }
 
     private static boolean isInFuture(RecordBackupRequest backup, ByAdmin now) {

@@ -17,6 +17,7 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.TestReports;
 import io.aitta.proto.record.v1.PrimaryUsage;
 import io.aitta.proto.record.v1.ReplicaReport;
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
@@ -246,6 +247,22 @@ class CheckServiceTest {
         view = TestViews.of(
                 view.current().toBuilder().lastBackup(backup.build()).preview());
         assertThat(onlyFinding().getMessage()).startsWith("the continuous backup in s3://b/x has recorded no progress");
+    }
+
+    @Test
+    void aContinuousBackupThatReportsAProblemIsMentionedAtOnce() {
+        Map.of(BackupProblem.BACKUP_PROBLEM_GAP, "has a gap", BackupProblem.BACKUP_PROBLEM_BEHIND, "has fallen behind")
+                .forEach((problem, words) -> {
+                    var backup = RecordBackupRequest.newBuilder()
+                            .setLocation("s3://b/x")
+                            .setContinuous(true)
+                            .setProblem(problem)
+                            .setStartedMillis(System.currentTimeMillis());
+                    view = TestViews.of(view.current().toBuilder()
+                            .lastBackup(backup.build())
+                            .preview());
+                    assertThat(onlyFinding().getMessage()).startsWith("the continuous backup in s3://b/x " + words);
+                });
     }
 
     @Test

@@ -144,7 +144,8 @@ class BackupCommandTest extends SingleNodeFixture {
                 .contains("there is no table 'nosuch' in this cluster")
                 .contains("table 'users' has 1 replicas here, it had 3")
                 .contains("table 'users' does not get its learners in zone 'west'")
-                .hasLineCount(3);
+                .contains("only the table 'users' is restored")
+                .hasLineCount(4);
         assertThat(result.out()).contains("restored 0 keys");
         for (String request : new String[] {"GetTopology", "ListTables", "ListNodes"}) {
             assertThat(minutes.get("aitta.v1.Admin/" + request)).as(request).isPositive();

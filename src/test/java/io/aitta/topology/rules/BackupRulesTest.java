@@ -3,6 +3,7 @@ package io.aitta.topology.rules;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
@@ -39,13 +40,18 @@ class BackupRulesTest {
 
     /** Returns whether the report of a continuous backup makes a new epoch. */
     private boolean report(int number, long minute) {
+        return report(number, minute, minute, BackupProblem.BACKUP_PROBLEM_UNSPECIFIED);
+    }
+
+    private boolean report(int number, long minute, long nowMinute, BackupProblem problem) {
         var report = RecordBackupRequest.newBuilder()
                 .setLocation("/backups")
                 .setNumber(number)
                 .setStartedMillis(minute * 60_000)
                 .setContinuous(true)
+                .setProblem(problem)
                 .build();
-        var next = AdminRules.apply(topology, new ByAdmin(report, Set.of(), 1, minute * 60_000));
+        var next = AdminRules.apply(topology, new ByAdmin(report, Set.of(), 1, nowMinute * 60_000));
         topology = next.build();
         return !next.changes().isEmpty();
     }
@@ -56,6 +62,32 @@ class BackupRulesTest {
         assertThat(report(1, 10)).isFalse();
         assertThat(report(1, 11)).isTrue();
         assertThat(report(2, 12)).isTrue();
+    }
+
+    private BackupProblem problem() {
+        return topology.lastBackup().orElseThrow().getProblem();
+    }
+
+    /** The last backup was a scheduled one, and the continuous one has a gap before its first report. */
+    @Test
+    void aGapAndItsEndAreRecordedAtOnceButNeverSetTheTimeBack() {
+        record(1, 1);
+        assertThat(report(0, 30, 61, BackupProblem.BACKUP_PROBLEM_GAP)).isTrue();
+        assertThat(report(0, 30, 62, BackupProblem.BACKUP_PROBLEM_GAP)).isFalse();
+        assertThat(problem()).isEqualTo(BackupProblem.BACKUP_PROBLEM_GAP);
+        assertThat(topology.lastBackup().orElseThrow().getStartedMillis()).isEqualTo(HOUR);
+        assertThat(report(0, 63)).isTrue();
+        assertThat(problem()).isEqualTo(BackupProblem.BACKUP_PROBLEM_UNSPECIFIED);
+    }
+
+    @Test
+    void aBackupIsBehindWhileItsReportsLagByMoreThanTwoMinutes() {
+        report(1, 5);
+        assertThat(report(1, 5, 7, BackupProblem.BACKUP_PROBLEM_UNSPECIFIED)).isFalse();
+        assertThat(report(1, 5, 8, BackupProblem.BACKUP_PROBLEM_UNSPECIFIED)).isTrue();
+        assertThat(problem()).isEqualTo(BackupProblem.BACKUP_PROBLEM_BEHIND);
+        assertThat(report(1, 9)).isTrue();
+        assertThat(problem()).isEqualTo(BackupProblem.BACKUP_PROBLEM_UNSPECIFIED);
     }
 
     @Test

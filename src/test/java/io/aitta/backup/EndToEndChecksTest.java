@@ -1,0 +1,268 @@
+package io.aitta.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.common.base.Throwables;
+import io.aitta.backup.ContinuousBackup.Tuning;
+import io.aitta.backup.Manifest.Scope;
+import io.aitta.backup.Manifest.Segment;
+import io.aitta.backup.restore.Restore;
+import io.aitta.backup.restore.RestoreDrill;
+import io.aitta.backup.restore.RestoreTarget;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TableOptions;
+import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The restore drill, and the check after a restore, on a real node: they raise no false alarm, and miss no fault. */
+@Tag("slow")
+@Timeout(240)
+class EndToEndChecksTest extends BackupFixture {
+    /**
+     * A word that begins with $ is a key of that type, # is a small number, and ~ a value of any size. A word that
+     * ends with * is repeated with a number, which makes a collection too large to stay packed.
+     */
+    private static final List<String> COMMANDS = List.of(
+            "SET $v ~", "SET $v ~ EX 9000", "APPEND $v ~", "SETRANGE $v #000 ~", "SETBIT $v #00000 1", "SETBIT $v # 0",
+            "GETDEL $v", "PERSIST $v", "PFADD $p #", "PFADD $p e*",
+            "HSET $h f# ~", "HSET $h f* g*", "HDEL $h f#", "HEXPIRE $h 90# FIELDS 2 f# f#", "HPERSIST $h FIELDS 1 f#",
+            "HPEXPIRE $h 1 FIELDS 1 f#", "EXPIRE $h 9000", "COPY $h $h REPLACE", "DEL $h",
+            "RPUSH $l ~", "LPUSH $l e*", "LPOP $l #", "LREM $l 0 e#", "LINSERT $l BEFORE e# ~", "LTRIM $l # -#",
+            "RENAME $l $l", "LMOVE $l $l LEFT RIGHT", "SORT $l ALPHA STORE $l", "PEXPIRE $l 1",
+            "SADD $s ~", "SADD $s e*", "SREM $s e#", "SPOP $s #", "SUNIONSTORE $s $s $s", "EXPIRE $s 9000",
+            "ZADD $z -0 ~", "ZADD $z 1* 2*", "ZINCRBY $z 0.# 2#", "ZREMRANGEBYRANK $z # #0", "ZPOPMIN $z #",
+            "ZRANGESTORE $z $z 0 #",
+            "XADD $x * f ~", "XADD $x IDMP p# i# * f v", "XGROUP CREATE $x g# 0 MKSTREAM", "XGROUP CREATE $x g 0",
+            "XREADGROUP GROUP g c# COUNT 2 STREAMS $x >", "XAUTOCLAIM $x g c# 0 0 COUNT 1", "XTRIM $x MAXLEN #",
+            "XGROUP DELCONSUMER $x g c#", "XGROUP DESTROY $x g#", "XCFGSET $x IDMP-DURATION #00",
+            "ARSET $a #0 ~", "ARINSERT $a e*", "ARDEL $a #");
+
+    /** Each command changes one thing that a check must not overlook. */
+    private static final List<String> FAULTS = List.of(
+            "SET string other",
+            "SET extra value",
+            "DEL string",
+            "EXPIRE string 9000",
+            "PEXPIREAT expiring 9000000000001",
+            "HSET hash a other",
+            "HEXPIRE hash 9000 FIELDS 1 a",
+            "LMOVE list list LEFT RIGHT",
+            "ZINCRBY zset 1 a",
+            "XACK stream group 1-1");
+
+    private final Set<String> unused = ConcurrentHashMap.newKeySet();
+
+    @TempDir
+    private Path root;
+
+    @TempDir
+    private Path temporary;
+
+    private static void run(String command) {
+        aitta.client().table("t").execute(command.split(" ")).await();
+    }
+
+    private void write(Random random, int commands) {
+        for (int i = 0; i < commands; i++) {
+            var words = new StringBuilder();
+            String command = COMMANDS.get(random.nextInt(COMMANDS.size()));
+            for (String word : command.split(" ")) {
+                words.append(expand(word.replace("#", "" + (1 + random.nextInt(9))), random))
+                        .append(' ');
+            }
+            try {
+                run(words.toString());
+            } catch (AittaException.Rejected rejected) {
+                // For example, the key or the group does not exist. But each command must succeed some time.
+                continue;
+            }
+            unused.remove(command);
+        }
+    }
+
+    private static String expand(String word, Random random) {
+        if (word.startsWith("$")) {
+            return "{" + word + "}" + random.nextInt(3);
+        } else if (word.equals("~")) {
+            return "x".repeat(random.nextInt(5) == 0 ? random.nextInt(20_000) : 1) + random.nextInt(9);
+        } else if (word.length() > 1 && word.endsWith("*")) {
+            return IntStream.range(0, 200)
+                    .mapToObj(i -> word.replace("*", "" + i))
+                    .collect(Collectors.joining(" "));
+        }
+        return word;
+    }
+
+    private Manifest backUp(long segmentBytes) throws IOException {
+        var progress = new BackupProgress(now -> {}, note -> {});
+        var timeout = PartitionBackup.Timeout.NORMAL;
+        return new BackupCreator(BackupRepository.in(root), source, Scope.CLUSTER, progress, timeout, segmentBytes)
+                .run();
+    }
+
+    private Restore restore(RestoreTarget into) {
+        var options = new Restore.Options(
+                Scope.CLUSTER,
+                Optional.empty(),
+                OptionalInt.empty(),
+                OptionalLong.empty(),
+                OptionalLong.empty(),
+                OptionalInt.empty(),
+                true,
+                temporary);
+        return new Restore(BackupRepository.in(root), into, options, now -> {});
+    }
+
+    /** The node as a target, with an action before each call of one method. */
+    private RestoreTarget before(String name, Runnable action) {
+        InvocationHandler handler = (proxy, method, arguments) -> {
+            if (method.getName().equals(name)) {
+                action.run();
+            }
+            try {
+                return method.invoke(target, arguments);
+            } catch (InvocationTargetException e) {
+                Throwables.throwIfUnchecked(e.getCause());
+                throw e;
+            }
+        };
+        return (RestoreTarget)
+                Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RestoreTarget.class}, handler);
+    }
+
+    @Test
+    void randomCommandsOfAllTypesRaiseNoFalseAlarm() throws IOException {
+        createTable("t", 1);
+        var random = new Random(1);
+        unused.addAll(COMMANDS);
+        var options = new ContinuousBackup.Options(Scope.CLUSTER, Duration.ofMillis(20), Optional.empty());
+        var tuning = new Tuning(32 << 20, Duration.ofMinutes(10), 1 << 30, Duration.ZERO, 64);
+        var repository = BackupRepository.in(root);
+        try (var log = new ContinuousBackup(repository, source, options, new ContinuousBackupTest.Events(), tuning)) {
+            log.ship();
+            backUp(PartitionBackup.SEGMENT_BYTES);
+            for (int round = 0; round < 2; round++) {
+                write(random, 400);
+                boolean isUnderWrites = round % 2 == 1;
+                if (isUnderWrites) {
+                    source.beforeRead = request -> write(random, request.hasAfter() ? 0 : 10);
+                }
+                var full = backUp(isUnderWrites ? 30_000 : PartitionBackup.SEGMENT_BYTES);
+                source.beforeRead = request -> {};
+                write(random, 20);
+                log.ship();
+                log.ship();
+
+                var file = full.tables().get(0).files().get(0);
+                assertThat(file.digest()).isPresent();
+                assertThat(file.segments().stream().anyMatch(Segment::changes)).isEqualTo(isUnderWrites);
+                var drill = new RestoreDrill(repository, temporary, bytes -> {})
+                        .run()
+                        .orElseThrow();
+                assertThat(drill.problems()).isEmpty();
+                assertThat(drill.skipped()).isEmpty();
+                assertThat(drill.keys()).isGreaterThan(10);
+                assertThat(restore(target).run().rows()).isGreaterThan(10);
+            }
+        }
+        assertThat(unused).isEmpty();
+    }
+
+    @Test
+    void aRestoreFindsEachKindOfDifference() throws IOException {
+        createTable("t", 1);
+        List.of(
+                        "SET string value",
+                        "SET expiring value PXAT 9000000000000",
+                        "HSET hash a 1 b 2",
+                        "RPUSH list a b",
+                        "ZADD zset 1 a",
+                        "XADD stream 1-1 f v",
+                        "XGROUP CREATE stream group 0",
+                        "XREADGROUP GROUP group ann STREAMS stream >")
+                .forEach(EndToEndChecksTest::run);
+        backUp(PartitionBackup.SEGMENT_BYTES);
+        for (String fault : FAULTS) {
+            assertThatThrownBy(restore(before("read", () -> run(fault)))::run, fault)
+                    .hasMessageContainingAll("table 't' has", "restore again with --overwrite");
+        }
+        var result = restore(target).run();
+        assertThat(result.rows()).isEqualTo(6);
+        assertThat(result.notCompared()).isZero();
+    }
+
+    @Test
+    void whatHasExpiredOrExpiresSoonIsCountedAndNotCompared() throws IOException {
+        createTable("t", 1);
+        List.of("SET gone v EX 3000", "SET soon v EX 3650", "HSET h a 1 b 2", "HEXPIRE h 3000 FIELDS 1 a")
+                .forEach(EndToEndChecksTest::run);
+        long start = target.now().toEpochMilli();
+        run("PEXPIREAT soon " + (start + 3_659_000));
+        backUp(PartitionBackup.SEGMENT_BYTES);
+
+        var result = restore(targetAhead(Duration.ofHours(1))).run();
+
+        assertThat(result.expired() + result.notCompared()).isEqualTo(2);
+        assertThat(result.expired()).isPositive();
+        assertThat(result.warnings()).contains("1 fields of hashes are left out, because they have expired");
+    }
+
+    @Test
+    void aRestoreNamesWhatItCannotChangeInAnExistingTable() throws IOException {
+        createTable("t", 3);
+        aitta.client()
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("single")
+                        .setSinglePartition(true)
+                        .setOptions(TableOptions.newBuilder().setOrderedIndex(true))
+                        .build());
+        backUp(PartitionBackup.SEGMENT_BYTES);
+        for (String table : List.of("t", "single")) {
+            dropTable(table);
+            createTable(table, 2);
+        }
+        assertThat(restore(target).run().warnings())
+                .satisfiesExactlyInAnyOrder(
+                        kept -> assertThat(kept).startsWith("table 'default' is kept"),
+                        kind -> assertThat(kind).startsWith("table 'single' exists, so it stays sharded"),
+                        index -> assertThat(index).contains("does not get its ordered index"),
+                        fewer -> assertThat(fewer).contains("gets only 2 of 3 partitions"));
+    }
+
+    @Test
+    void aRestoreThatFailsHalfwaySaysInWhichStateTheTablesAre() throws IOException {
+        createFilled("t", 1, 3);
+        backUp(PartitionBackup.SEGMENT_BYTES);
+        Runnable outage = () -> {
+            throw new AittaException.Unavailable(ErrorReason.NO_QUORUM, "two nodes are down");
+        };
+        var writing = restore(before("flush", outage));
+        assertThatThrownBy(writing::run).hasMessageContaining("two nodes are down");
+        assertThat(writing.warnings()).last().asString().contains("table 't' may lack keys", "--overwrite");
+        var reading = restore(before("read", outage));
+        assertThatThrownBy(reading::run).hasMessageContaining("two nodes are down");
+        assertThat(reading.warnings()).last().asString().contains("may be unchecked", "--overwrite");
+        assertThat(restore(target).run().rows()).isEqualTo(3);
+    }
+}

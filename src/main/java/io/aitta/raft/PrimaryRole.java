@@ -515,6 +515,9 @@ final class PrimaryRole {
             ready.decline(Effect.Reason.NOT_A_MEMBER, target.get() + " is not a voter of the group");
         } else if (raft.unreachable.contains(target.get())) {
             ready.decline(Effect.Reason.NO_QUORUM, target.get() + " cannot be reached");
+        } else if (!progressOf(target.get()).hasAcknowledged()) {
+            // The target's node is back, but the replica may not run yet. Requests would be blocked until the timeout.
+            ready.decline(Effect.Reason.NOT_CAUGHT_UP, target.get() + " has not responded yet");
         } else if (!isNear(progressOf(target.get()))) {
             // Requests would be blocked until the target caught up.
             ready.decline(Effect.Reason.NOT_CAUGHT_UP, target.get() + " has not caught up");

@@ -137,6 +137,11 @@ final class Progress {
         this.resumeAt = next;
     }
 
+    /** Whether the peer has acknowledged entries in this term, and has done so since it last reconnected. */
+    boolean hasAcknowledged() {
+        return match.isAfter(LogIndex.ZERO) && !mayHaveLostData;
+    }
+
     /**
      * The response timeout in nanoseconds, which backs off with each unanswered message. It includes the latency,
      * because TCP takes a few round trips to repair a lost packet, and a timeout would send everything in flight a

@@ -425,9 +425,10 @@ class RaftNodeTest {
         var bench = Bench.primary();
         bench.tell(new Input.PeerUnreachable(B));
         bench.tell(new Input.PeerReachable(B));
-        bench.tell(new Input.TransferPrimary(Optional.of(B)));
-        assertThat(bench.last(PeerMessage.TransferNow.class, B)).isEmpty();
+        assertThat(declined(bench, new Input.TransferPrimary(Optional.of(B)))).isEqualTo(Effect.Reason.NOT_CAUGHT_UP);
+        assertThat(bench.status().transferring()).as("writes wait").isFalse();
         bench.acknowledge(B, bench.state.log().lastIndex().value());
+        bench.tell(new Input.TransferPrimary(Optional.of(B)));
         assertThat(bench.last(PeerMessage.TransferNow.class, B)).isPresent();
     }
 

@@ -225,6 +225,10 @@ class ReplicaLimitsTest extends LiveGroup {
         var target = otherThan(old);
         old.write(P, "k", new byte[3]);
         target.await("it follows", () -> reached(target) == reached(old));
+        old.await("it has the acknowledgement", () -> {
+            var report = old.replicas.get(P).report().join().orElseThrow();
+            return report.peers().get(target.id).match().equals(report.last());
+        });
         old.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
         target.await("it is elected", () -> target.status(P)
                 .filter(status -> status.role() == Status.Role.PRIMARY)

@@ -42,8 +42,11 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
      */
     private static final Duration EVICTION_LINGER = Duration.ofMillis(10);
 
-    /** How long a graceful close waits for the client to acknowledge {@link #LAST_PING}. */
-    static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(1);
+    /**
+     * How long the socket stays open for a client to acknowledge {@link #LAST_PING}. It is long, because a client may
+     * pause, and a stopping node does not wait for all of it.
+     */
+    private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(10);
 
     private static final ByteString LAST_PING = Http2Frames.ping(0, "draining");
     private static final ByteString LAST_PING_ACK = Http2Frames.ping(Http2Frames.ACK, "draining");

@@ -52,6 +52,8 @@ final class Http2Listener {
     /** The heap overhead of an idle connection: stream stages, HPACK tables and buffered output. */
     private static final int CONNECTION_BYTES = 64 << 10;
 
+    private static final Duration LAST_READ_TIMEOUT = Duration.ofSeconds(1);
+
     /** Responds to requests. Thread-safe. */
     @FunctionalInterface
     interface Handler {
@@ -102,7 +104,8 @@ final class Http2Listener {
 
     /**
      * Sends GOAWAY on all connections, and ends each when its requests are done, or else after {@code timeout}. Then
-     * waits for up to {@link Http2Guard#DRAIN_TIMEOUT} until the clients have read their last responses.
+     * waits for up to {@link #LAST_READ_TIMEOUT} until the clients have read their last responses. The socket of a slower
+     * client stays open while the node goes on to stop.
      */
     CompletionStage<Done> closeConnections(Duration timeout) {
         return connections.closeAll(timeout).thenCompose(ended -> socketsClosed());
@@ -110,7 +113,7 @@ final class Http2Listener {
 
     private CompletionStage<Done> socketsClosed() {
         return CompletableFuture.allOf(sockets.toArray(new CompletableFuture<?>[0]))
-                .completeOnTimeout(null, Http2Guard.DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .completeOnTimeout(null, LAST_READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .thenApply(closed -> Done.getInstance());
     }
 

@@ -26,6 +26,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.aitta.Await;
 import io.aitta.api.OpenServer;
 import io.aitta.security.PortSecurity;
 import io.grpc.ChannelCredentials;
@@ -244,6 +245,7 @@ abstract class Http2AttacksContract {
             assertThat(closed).isNotDone();
             client.send(emptyMessage(1));
             assertThat(client.next(HEADERS).stream()).isEqualTo(1);
+            client.send(frame(PING, ACK, 0, client.next(PING).payload()));
             client.readUntilClosed();
             closed.get(20, TimeUnit.SECONDS);
             new RawHttp2(silent).readUntilClosed();
@@ -263,6 +265,22 @@ abstract class Http2AttacksContract {
             client.send(frame(HEADERS, END_HEADERS, 3, HEALTH_CHECK), emptyMessage(3), acknowledgement);
             assertThat(client.readUntilClosed()).isEmpty();
             closed.get(20, TimeUnit.SECONDS);
+        }
+    }
+
+    /** If the socket were closed, the client's writes would fail, and it would never read which calls were executed. */
+    @Test
+    void aClientThatPausesDuringAGracefulShutdownCanStillWriteAndThenReadTheGoaway() throws Exception {
+        try (var own = newServer();
+                var client = connect(own)) {
+            client.start(frame(HEADERS, END_HEADERS, 1, HEALTH_CHECK), emptyMessage(1));
+            assertThat(client.next(DATA).stream()).isEqualTo(1);
+            own.server.close(Duration.ofMinutes(5)).toCompletableFuture().get(20, TimeUnit.SECONDS);
+            for (int stream = 3; stream < 20; stream += 2) {
+                Await.pass(Duration.ofMillis(30));
+                client.send(frame(HEADERS, END_HEADERS, stream, HEALTH_CHECK), emptyMessage(stream));
+            }
+            assertThat(client.next(GOAWAY).errorCode()).isZero();
         }
     }
 

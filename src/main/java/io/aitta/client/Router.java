@@ -243,6 +243,7 @@ final class Router {
         var endpoints = new HashMap<String, Endpoint>();
         var members = new ArrayList<Endpoint>();
         var absent = new HashSet<Endpoint>();
+        var down = new HashSet<Endpoint>();
         for (Node node : topology.getNodesList()) {
             Endpoint endpoint = addresses.of(node).orElse(null);
             if (endpoint != null) {
@@ -253,6 +254,9 @@ final class Router {
                 }
                 if (!isFromMinority && (isUnreachable(node) || node.getState() == NodeState.NODE_STATE_DOWN)) {
                     absent.add(endpoint);
+                    if (!isUnreachable(node)) {
+                        down.add(endpoint);
+                    }
                 }
             }
         }
@@ -265,6 +269,8 @@ final class Router {
         }
         view = new View(topology, addresses, tables, all(members), endpoints, Set.copyOf(absent));
         stats.forgetOthersThan(Set.of(view.all));
+        // A new process is slow to serve its first connection. Let a ping wait for that, and not a call.
+        down.forEach(stats::failed);
     }
 
     /**

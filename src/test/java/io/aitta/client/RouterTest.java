@@ -203,6 +203,20 @@ class RouterTest {
     }
 
     @Test
+    void aNodeThatHasRestartedGetsCallsOnlyAfterItHasRespondedToAPing() {
+        var topology = topology(2).toBuilder();
+        topology.getNodesBuilder(0).setState(NodeState.NODE_STATE_DOWN);
+        router.learn(topology.build());
+        nanos += TimeUnit.SECONDS.toNanos(10);
+        router.learn(topology(3));
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(2), node(3));
+
+        assertThat(pings).hasSize(1);
+        pings.get(0).complete(true);
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
+    }
+
+    @Test
     void anUnreachablePrimaryIsReplacedByTheOtherVotersWithinTheSameEpoch() {
         router.learn(withUnreachable(1, 1));
         assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(2), node(3));

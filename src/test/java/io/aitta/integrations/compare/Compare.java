@@ -26,6 +26,7 @@ import picocli.CommandLine.Option;
             ApplicationCompare.class,
             LargeCompare.class,
             RecoveryTrial.class,
+            RestartsTrial.class,
             DistanceCompare.class,
             RegionsTrial.class
         },

@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.cli.node.LocalCluster;
 import io.aitta.client.AittaClient;
+import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.Migration;
 import io.grpc.StatusRuntimeException;
@@ -32,8 +33,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 
 /**
- * The nodes of a {@link RecoveryTrial}: three, and a fourth that replaces one. Methods throw unchecked exceptions that say
- * what has failed.
+ * The nodes of a {@link RecoveryTrial} or a {@link RestartsTrial}: three, and a fourth that replaces one. Methods throw
+ * unchecked exceptions that say what has failed.
  */
 final class RecoveryCluster implements AutoCloseable {
     static final int INITIAL_NODES = 3;
@@ -44,7 +45,6 @@ final class RecoveryCluster implements AutoCloseable {
     private static final int BATCH_KEYS = 500;
     private static final Path LAUNCHER = Compare.HOME.resolve("aitta");
 
-    private final Dataset dataset;
     private final Servers servers;
     private final Path config;
     private final Duration timeout;
@@ -55,8 +55,7 @@ final class RecoveryCluster implements AutoCloseable {
      * @param config the nodes' configuration file; null for none
      * @param timeout for each command and each wait
      */
-    RecoveryCluster(Dataset dataset, Path dataParent, Path log, Path config, Duration timeout) throws IOException {
-        this.dataset = dataset;
+    RecoveryCluster(Path dataParent, Path log, Path config, Duration timeout) throws IOException {
         this.servers = new Servers(INITIAL_NODES + 1, dataParent, log);
         this.config = config;
         this.timeout = timeout;
@@ -96,6 +95,14 @@ final class RecoveryCluster implements AutoCloseable {
         servers.terminate(processes.remove(node));
     }
 
+    void kill(int node) {
+        servers.kill(processes.remove(node));
+    }
+
+    AittaClient client() {
+        return client;
+    }
+
     /** Stops a node, and deletes its data. */
     void discard(int node) {
         stop(node);
@@ -133,6 +140,16 @@ final class RecoveryCluster implements AutoCloseable {
     void awaitHealthy() {
         // The command accepts at most ten minutes.
         aitta("wait-healthy", "--timeout=" + Math.min(timeout.toSeconds(), 600) + "s");
+    }
+
+    /** Whether {@code wait-healthy} would succeed now. Unlike that command, this starts no JVM. */
+    boolean isHealthy() {
+        try {
+            var request = CheckClusterRequest.newBuilder().setBeforeRestart(true);
+            return client.admin().checkCluster(request.build()).getFindingsCount() == 0;
+        } catch (StatusRuntimeException unavailable) {
+            return false;
+        }
     }
 
     /** Runs a command of {@code aitta}, and returns its result. */
@@ -233,22 +250,22 @@ final class RecoveryCluster implements AutoCloseable {
     }
 
     /** Checks the newest of the first {@code keys} keys, and a random sample of the others, in each node's own replica. */
-    void checkReplicas(String table, long keys) {
+    void checkReplicas(Dataset dataset, String table, long keys) {
         for (int node : running()) {
             try (var redis = new Jedis(HOST, servers.port(node, "redis"), (int) Trial.TIMEOUT.toMillis())) {
                 redis.sendCommand(Protocol.Command.SELECT, table);
                 redis.readonly();
                 byte[] newest = dataset.key(keys - 1).toByteArray();
                 Await.until("n" + node + " has the newest key of " + table, timeout, () -> redis.exists(newest));
-                check(redis, node, LongStream.range(Math.max(0, keys - BATCH_KEYS), keys));
+                check(dataset, redis, node, LongStream.range(Math.max(0, keys - BATCH_KEYS), keys));
                 for (long checked = 0; checked < keys / KEYS_PER_CHECKED_KEY; checked += BATCH_KEYS) {
-                    check(redis, node, ThreadLocalRandom.current().longs(BATCH_KEYS, 0, keys));
+                    check(dataset, redis, node, ThreadLocalRandom.current().longs(BATCH_KEYS, 0, keys));
                 }
             }
         }
     }
 
-    private void check(Jedis redis, int node, LongStream sample) {
+    private static void check(Dataset dataset, Jedis redis, int node, LongStream sample) {
         long[] numbers = sample.toArray();
         List<byte[]> values = redis.mget(LongStream.of(numbers)
                 .mapToObj(number -> dataset.key(number).toByteArray())

@@ -88,7 +88,7 @@ final class RecoveryTrial implements Callable<Integer> {
                 ByteSizes.approximate(bytes), LocalDate.now(), dataset.description(), machine));
         table.append("| step | time | rate | 1 TB at that rate | |\n| --- | ---: | ---: | ---: | --- |\n");
         Path log = options.output.resolve("recovery.log");
-        try (var started = new RecoveryCluster(dataset, options.dataDir, log, config, stepTime)) {
+        try (var started = new RecoveryCluster(options.dataDir, log, config, stepTime)) {
             cluster = started;
             cluster.bootstrap();
             step("loading", this::load);
@@ -169,7 +169,7 @@ final class RecoveryTrial implements Callable<Integer> {
                 "Each node was down for %d s, and had caught up %s s after its start. %d snapshots.",
                 DOWNTIME.toSeconds(), String.join(", ", returnSeconds), snapshots.get());
         return new Outcome(0, since(begin), remark, () -> {
-            cluster.checkReplicas("default", writer.keys());
+            cluster.checkReplicas(dataset, "default", writer.keys());
             require(snapshots.get() == 0, "a restarted node needed a snapshot");
         });
     }
@@ -188,7 +188,7 @@ final class RecoveryTrial implements Callable<Integer> {
             cluster.aitta("node", "remove", "n" + old, "--drain");
             cluster.discard(old);
             cluster.awaitHealthy();
-            cluster.checkReplicas("default", writer.keys());
+            cluster.checkReplicas(dataset, "default", writer.keys());
             require(transfer.resetAtBytes > 0, "the snapshot ended before its connections could be reset");
             require(!transfer.hasStartedAgain, "the snapshot began again");
             require(cluster.metric(added, RESUMED) > 0, "the reset did not interrupt the snapshot");
@@ -265,8 +265,8 @@ final class RecoveryTrial implements Callable<Integer> {
         long keys = restored.path("rows").asLong();
         return new Outcome(keys * Dataset.ENTRY_BYTES, since(begin), "Into three replicas of another table.", () -> {
             require(keys >= backedUpKeys, "keys are missing: " + restored);
-            cluster.checkReplicas("restored", backedUpKeys);
-            cluster.checkReplicas("default", writer.keys());
+            cluster.checkReplicas(dataset, "restored", backedUpKeys);
+            cluster.checkReplicas(dataset, "default", writer.keys());
         });
     }
 

@@ -132,6 +132,8 @@ class ReportTest {
                 .containsOnlyOnce("| new |");
         assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/DEPLOYMENT.md"))))
                 .containsOnlyOnce("| new |");
+        assertThat(Report.inserted("restarts", "| new |", Files.readString(Path.of("docs/ORCHESTRATION.md"))))
+                .containsOnlyOnce("| new |");
     }
 
     @Test

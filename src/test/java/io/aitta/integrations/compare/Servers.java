@@ -240,6 +240,16 @@ final class Servers implements AutoCloseable {
     /** Sends SIGTERM, and waits until the process has exited. */
     void terminate(Process process) {
         process.destroy();
+        awaitExit(process);
+    }
+
+    /** Sends SIGKILL, and waits until the process has exited. */
+    void kill(Process process) {
+        process.destroyForcibly();
+        awaitExit(process);
+    }
+
+    private void awaitExit(Process process) {
         Await.until("a server exits; see " + log, START_TIMEOUT, () -> !process.isAlive());
         synchronized (this) {
             processes.remove(process);

@@ -17,7 +17,7 @@ public interface ClusterHealth {
         UP,
         /** A member that does not respond, or is still joining. */
         UNREACHABLE,
-        /** Not a member: it has left, or was removed. */
+        /** Not a member: it is leaving, has left, or was removed. */
         DOWN
     }
 
@@ -78,6 +78,12 @@ public interface ClusterHealth {
     default boolean hasHungDisk(NodeId node) {
         return faultOf(node)
                 .filter(fault -> fault.kind() == Fault.Kind.DISK_HUNG)
+                .isPresent();
+    }
+
+    default boolean isStopping(NodeId node) {
+        return faultOf(node)
+                .filter(fault -> fault.kind() == Fault.Kind.STOPPING)
                 .isPresent();
     }
 

@@ -102,6 +102,11 @@ final class Evidence {
             return member.state();
         }
         var peer = peers.get(node);
+        if (peer != null
+                && peer.heartbeat().has(Kind.STOPPING)
+                && !peer.heartbeat().hasJoined()) {
+            return NodeState.DOWN;
+        }
         boolean responds = peer != null
                 && isSender(member)
                 && isRunning(node)

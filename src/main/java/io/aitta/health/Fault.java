@@ -22,7 +22,9 @@ public record Fault(Kind kind, String message) {
          * The node has a new data directory under a known node id, and the cluster has not registered the directory
          * yet.
          */
-        REJOINING
+        REJOINING,
+        /** The node is shutting down. It serves requests until its ports close, and votes until its replicas stop. */
+        STOPPING
     }
 
     /** Whether the fault is one of connectivity, so that requests that the node forwards may never arrive. */

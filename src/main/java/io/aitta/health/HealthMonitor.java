@@ -95,6 +95,9 @@ public final class HealthMonitor implements ClusterHealth {
     /** This node's fault as set by {@link #report}, such as corrupt data. */
     private Optional<Fault> reported = Optional.empty();
 
+    /** Present after {@link #announceStop}. */
+    private Optional<Fault> stopping = Optional.empty();
+
     /** The network faults that the last {@link #review} found, and that had lasted for {@link #SETTLE_NANOS}. */
     private Map<NodeId, Fault> networkFaults = Map.of();
     /** Whether the next {@link #tick} must review the links: a heartbeat has changed, or a timeout is running. */
@@ -103,6 +106,9 @@ public final class HealthMonitor implements ClusterHealth {
     private volatile View view;
 
     private volatile Set<NodeId> distant = Set.of();
+
+    /** Set by {@link #announceLeave}. */
+    private volatile boolean isLeaving;
 
     /**
      * @param process see {@link Member#process}
@@ -206,7 +212,7 @@ public final class HealthMonitor implements ClusterHealth {
         var now = view;
         return new Heartbeat(
                 now.evidence().peer(node).isPresent(),
-                now.evidence().isFullMember(),
+                now.evidence().isFullMember() && !isLeaving,
                 now.evidence().excludes(node),
                 now.evidence().reachable(),
                 faultOf(self),
@@ -264,6 +270,21 @@ public final class HealthMonitor implements ClusterHealth {
     public synchronized void withdraw(Fault.Kind kind) {
         reported = reported.filter(fault -> fault.kind() != kind);
         evaluate();
+    }
+
+    /** Tells all nodes that this node is stopping, so that it is given no more primaries. */
+    public synchronized void announceStop() {
+        stopping = Optional.of(new Fault(Fault.Kind.STOPPING, "node " + self + " is stopping"));
+        evaluate();
+    }
+
+    /**
+     * Tells all nodes that this node's replicas are about to stop. The nodes then send their pending requests elsewhere.
+     * Otherwise those requests would wait until Pekko Cluster has spread the news, which takes seconds.
+     */
+    public synchronized void announceLeave() {
+        isLeaving = true;
+        listeners.forEach(HealthMonitor::call);
     }
 
     /** Re-evaluates timeouts and disk state. Call it several times a second, and when a disk hangs or recovers. */
@@ -335,6 +356,8 @@ public final class HealthMonitor implements ClusterHealth {
                     .get()
                     .or(() -> networkFault.filter(current -> current.kind() == Fault.Kind.REMOVED))
                     .or(() -> reported)
+                    // Other nodes do not reach a node that is leaving, which must not look like a network fault.
+                    .or(() -> stopping)
                     .or(() -> networkFault)
                     .or(() -> evidence.slowDisk(
                             disks.fsyncMillis().getAsInt(), disks.slowFsync().toMillis()));
@@ -384,7 +407,7 @@ public final class HealthMonitor implements ClusterHealth {
 
     private void logChange(NodeId node, Verdict before, Verdict after) {
         if (node.equals(self)) {
-            if (!before.fault().equals(after.fault())) {
+            if (!before.fault().equals(after.fault()) && !isStopping(self)) {
                 after.fault()
                         .ifPresentOrElse(
                                 fault -> log.warn(

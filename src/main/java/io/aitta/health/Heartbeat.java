@@ -8,7 +8,8 @@ import java.util.Set;
  * The status that a node sends to each peer over the replication connection, several times a second.
  *
  * @param hearsYou whether the receiver's connection to the sender works
- * @param hasJoined whether the sender is a full member of the Pekko cluster in its own view. Its replicas run only then
+ * @param hasJoined whether the sender is a full member of the Pekko cluster in its own view, and is not about to leave
+ *     it. Its replicas run only then
  * @param excludesYou whether the receiver has joined a Pekko cluster, but is not a member of the sender's
  * @param reachable the nodes that the sender reaches on both the replication port and the cluster port, including
  *     itself

@@ -16,6 +16,9 @@
  * corrupt data, or broken links to nodes that are running. An unhealthy node transfers its primaries by itself
  * ({@code FaultHandler}).
  *
+ * <p>A node that stops announces two steps in the same way. First it is <i>stopping</i>, which is a fault, so it gets no
+ * primaries back. Just before its replicas stop, it is no longer connected, so no request waits for it.
+ *
  * <p><b>Unreachable is not down.</b> Votes do not depend on Pekko Cluster, so a node that was cut off votes as soon as
  * it is back. Pekko needs an unreachable member removed before others can join or leave, and before a singleton can
  * move. So the majority removes an unreachable member when such a change is waiting, when the member's process has

@@ -136,7 +136,7 @@ final class FaultHandler {
                     case ISOLATED, DISK_SLOW, REJOINING -> hasLasted(RESIGN_AFTER);
                     case DISK_HUNG -> hasLasted(RESIGN_AFTER_HANG);
                     // A corrupt node restarts only once it can be rebuilt, because it might not come back up otherwise.
-                    case CORRUPT, REMOVED -> false;
+                    case CORRUPT, REMOVED, STOPPING -> false;
                 };
         return isDue && health.oldest().equals(Optional.of(self)) && canResign();
     }

@@ -9,7 +9,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -18,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How a {@link Node} stops, and why. A shutdown transfers the primaries, closes the ports and leaves the cluster; in this order no
- * request needs to fail. {@link #close} then releases the resources.
+ * How a {@link Node} stops, and why. A shutdown follows the steps of {@link GracefulStop}, and then leaves the cluster.
+ * {@link #close} releases the resources.
  *
  * <p>Any thread may call {@link #leave}, {@link #expect}, {@link #shutDown}, {@link #isStopping} and {@link #awaitEnd}.
  * The other methods are for the thread that starts the node.
@@ -81,12 +80,14 @@ final class Lifecycle implements AutoCloseable {
         return resource;
     }
 
-    void transferOnShutdown(Supplier<CompletionStage<Done>> transfer) {
-        CoordinatedShutdown.get(system)
-                .addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "transfer primaries", () -> {
-                    state.updateAndGet(now -> now instanceof State.Running ? new State.ShutDownByPekko() : now);
-                    return transfer.get();
-                });
+    void onShutdown(GracefulStop stop) {
+        var shutdown = CoordinatedShutdown.get(system);
+        shutdown.addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "transfer primaries", () -> {
+            state.updateAndGet(now -> now instanceof State.Running ? new State.ShutDownByPekko() : now);
+            return stop.beforePortsClose();
+        });
+        shutdown.addTask(
+                CoordinatedShutdown.PhaseBeforeClusterShutdown(), "announce the leave", stop::beforeReplicasStop);
     }
 
     void closeOnShutdown(String server, Function<Duration, CompletionStage<Done>> close) {

@@ -26,6 +26,7 @@ import io.aitta.health.FsyncProbe;
 import io.aitta.health.HealthMonitor;
 import io.aitta.internals.ArteryConnections;
 import io.aitta.internals.LibraryVersions;
+import io.aitta.kv.EvaluatorWarmUp;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.Tracing;
@@ -266,6 +267,7 @@ final class Node implements AutoCloseable {
         view.whenUnsupported().thenAccept(problem -> lifecycle.leave(new End.Rejected(problem)));
         startCorruptionRecovery();
         opened(view.subscribe(topology -> rejoin.dropOrphanedBinlogsIfRegistered()));
+        warmUpInACluster();
         logAddresses();
     }
 
@@ -672,7 +674,7 @@ final class Node implements AutoCloseable {
                 self,
                 monitor,
                 new FaultHandler.Actions(
-                        () -> PrimaryTransfer.toHealthyNodes(self, replicas, monitor),
+                        primaryTransfer()::toHealthyNodes,
                         () -> replicas.isIndispensable(self, monitor),
                         this::shouldOrchestratorLeave,
                         () -> cluster.manager()
@@ -736,6 +738,12 @@ final class Node implements AutoCloseable {
                 .start(
                         fault -> monitor.report(new Fault(Fault.Kind.CORRUPT, "on node " + self + ", " + fault)),
                         this::restart);
+    }
+
+    /** In a cluster, a node that has never evaluated a write may be given a busy primary at any time. */
+    private void warmUpInACluster() {
+        view.first(topology -> topology.nodes().size() > 1)
+                .thenRunAsync(EvaluatorWarmUp::run, system.dispatchers().lookup(DispatcherSelector.blocking()));
     }
 
     private void logAddresses() {
@@ -814,8 +822,12 @@ final class Node implements AutoCloseable {
     // ---- shutdown -----------------------------------------------------------------------------------------------
 
     private void onShutdown(Servers servers) {
-        lifecycle.transferOnShutdown(() -> PrimaryTransfer.allOf(self, replicas, monitor, system));
+        lifecycle.onShutdown(new GracefulStop(system, monitor, primaryTransfer(), servers::redisConnections));
         servers.closeOnShutdown(lifecycle);
+    }
+
+    private PrimaryTransfer primaryTransfer() {
+        return new PrimaryTransfer(self, replicas, monitor, view::current);
     }
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */

@@ -134,6 +134,10 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         .findAny());
     }
 
+    int redisConnections() {
+        return redis.map(RedisServer::connections).orElse(0);
+    }
+
     void closeOnShutdown(Lifecycle lifecycle) {
         lifecycle.closeOnShutdown("gRPC", grpc::close);
         redis.ifPresent(server -> lifecycle.closeOnShutdown("Redis", server::close));

@@ -12,6 +12,7 @@
  *
  * <ul>
  *   <li>What an unhealthy node does: {@code FaultHandler}.
+ *   <li>In which order a node stops: {@code GracefulStop}.
  *   <li>What a node does when it joins, or returns with a new data directory: {@code JoinListener}, {@code Rejoin}.
  *   <li>Which services the ports for clients offer: {@code Servers}.
  *   <li>Whether a node is ready: {@code NodeProbes}.

@@ -211,6 +211,21 @@ class HealthMonitorTest {
     }
 
     @Test
+    void aStoppingNodeGetsNoPrimariesAndThenNoRequests() {
+        pass(1);
+        n2.health.announceStop();
+        pass(5);
+        assertThat(nodes).allMatch(node -> node.health.isStopping(n2.id) && !node.health.isHealthy(n2.id));
+        assertThat(n1.health.isReachable(n2.id)).isTrue();
+
+        n2.health.announceLeave();
+        pass(5);
+        assertThat(n1.health.of(n2.id)).isEqualTo(NodeState.DOWN);
+        assertThat(n1.health.isConnected(n2.id)).isFalse();
+        assertThat(List.of(n1, n3)).allMatch(node -> node.health.isHealthy(n1.id) && node.health.isHealthy(n3.id));
+    }
+
+    @Test
     void aNodeWhoseDiskHangsIsUpButDoesNotVote() {
         n2.disk = Optional.of(new Fault(Kind.DISK_HUNG, "it hangs"));
         pass(3);

@@ -4,6 +4,7 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
+import io.aitta.partition.replica.host.PrimaryTransfer;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Input;
@@ -46,9 +47,13 @@ final class MeasuredCluster {
      * @param partitions of each table, with three replicas each
      */
     MeasuredCluster(int nodes, int tables, int partitions) {
+        this(SEED, nodes, tables, partitions);
+    }
+
+    MeasuredCluster(long seed, int nodes, int tables, int partitions) {
         zones = nodes % 5 == 0 ? 5 : 3;
         var first = IntStream.rangeClosed(1, nodes).mapToObj(this::info).toList();
-        world = ClusterSimulation.measured(SEED, first);
+        world = ClusterSimulation.measured(seed, first);
         plane = world.measured.orElseThrow();
         costs = plane.costs;
         health = new SimHealth(world, costs, world.nodes());
@@ -110,18 +115,50 @@ final class MeasuredCluster {
 
     /** Stops a node as SIGTERM does, starts it five seconds later, and returns when it has had time to catch up. */
     void restart(SimNode node) {
-        node.members().values().stream()
-                .filter(SimMember::isPrimary)
-                .toList()
-                .forEach(primary -> primary.tell(new Input.TransferPrimary(Optional.empty())));
+        health.of(node).announceStop();
+        transferPrimaries(node);
+        exit(node);
+        pass(5 * SECOND);
+        start(node, 0);
+        pass(5 * SECOND);
+    }
+
+    /** Transfers primaries as {@link PrimaryTransfer#all} does. That must not take until its time limit. */
+    void transferPrimaries(SimNode node) {
+        long begun = world.now();
+        do {
+            unless(world.now() - begun < 5 * SECOND, "%s cannot transfer its primaries", node.id);
+            for (SimMember primary : primariesOf(node)) {
+                // Once a transfer has begun, the others are declined.
+                PrimaryTransfer.successors(
+                                node.id, primary.group.id, primary.status(), node.topology(), health.of(node))
+                        .forEach(successor -> primary.tell(new Input.TransferPrimary(Optional.of(successor))));
+            }
+            pass(20 * Plan.MS);
+        } while (!primariesOf(node).isEmpty());
+    }
+
+    static List<SimMember> primariesOf(SimNode node) {
+        return node.members().values().stream().filter(SimMember::isPrimary).toList();
+    }
+
+    /** The last step of a graceful stop. */
+    void exit(SimNode node) {
+        health.of(node).announceLeave();
         pass(200 * Plan.MS);
         node.crash();
         health.exited(node);
-        pass(5 * SECOND);
+    }
+
+    /** Starts a stopped node, and returns when its replicas have replayed their binlogs. The node joins meanwhile. */
+    void start(SimNode node, long replayNanos) {
         node.restart();
+        var replicas = List.copyOf(node.members().values());
+        replicas.forEach(SimMember::stop);
         health.started(node);
+        pass(replayNanos);
+        replicas.forEach(SimMember::start);
         node.hear(topology());
-        pass(5 * SECOND);
     }
 
     // ---- time ---------------------------------------------------------------------------------------------------

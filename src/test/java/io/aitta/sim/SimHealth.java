@@ -20,7 +20,7 @@ import java.util.Set;
 
 /**
  * Runs a real {@link HealthMonitor} on each node of a simulated cluster, and tells the replicas its verdicts. No link and
- * no disk fails, so no node may ever be blamed for a fault.
+ * no disk fails, so no node may ever be blamed for a fault, except that it is stopping.
  *
  * <p>A node sends a heartbeat to all peers when its view has changed. The periodic heartbeats in between repeat the last
  * one, so they are counted ({@link #idleBytesPerSecond}) but not delivered. Pekko Cluster is a list of members, of which
@@ -52,6 +52,10 @@ final class SimHealth {
                 TICK_NANOS,
                 () -> costs.time(
                         ClusterCosts.Work.HEALTH, () -> running.values().forEach(HealthMonitor::tick)));
+    }
+
+    HealthMonitor of(SimNode node) {
+        return running.get(node.id);
     }
 
     /** Called when the process of a node has started. */
@@ -103,9 +107,15 @@ final class SimHealth {
         var monitor = new HealthMonitor(node.id, ++processes, disks, address -> {}, world::now);
         // The monitor catches what its listeners throw, so they only schedule the work.
         monitor.onNodeChanged(peer -> world.scheduler.after(0, () -> {
-            unless(monitor.faultOf(peer).isEmpty(), "%s reports %s", node.id, monitor.faultOf(peer));
-            if (running.get(node.id) == monitor && !peer.equals(node.id)) {
-                node.observe(peer, monitor.isConnected(peer));
+            var fault = monitor.faultOf(peer);
+            unless(fault.isEmpty() || monitor.isStopping(peer), "%s reports %s", node.id, fault);
+            if (running.get(node.id) == monitor) {
+                fault.ifPresentOrElse(
+                        any -> node.unhealthy().add(peer),
+                        () -> node.unhealthy().remove(peer));
+                if (!peer.equals(node.id)) {
+                    node.observe(peer, monitor.isConnected(peer));
+                }
             }
         }));
         monitor.subscribe(() -> {

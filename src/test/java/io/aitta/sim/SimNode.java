@@ -40,6 +40,7 @@ final class SimNode {
     private final Map<PartitionId, SimMember> members = new HashMap<>();
     private final ArrayDeque<Runnable> frozen = new ArrayDeque<>();
     private final Set<NodeId> suspected = new HashSet<>();
+    private final Set<NodeId> unhealthy = new HashSet<>();
     private Topology topology = Topology.EMPTY;
     private Life life = Life.RUNNING;
     private long changedAt;
@@ -77,6 +78,11 @@ final class SimNode {
         return suspected;
     }
 
+    /** The nodes that this node knows to have a fault. Only {@link SimHealth} reports faults. */
+    Set<NodeId> unhealthy() {
+        return unhealthy;
+    }
+
     Topology topology() {
         return topology;
     }
@@ -104,6 +110,7 @@ final class SimNode {
             crashes++;
             frozen.clear();
             suspected.clear();
+            unhealthy.clear();
             members.values().forEach(SimMember::stop);
         }
     }

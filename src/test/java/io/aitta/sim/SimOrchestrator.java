@@ -45,6 +45,7 @@ final class SimOrchestrator {
     // What the last decision was about.
     private Topology decidedOn;
     private Set<NodeId> decidedWith;
+    private Set<NodeId> unhealthy = Set.of();
 
     SimOrchestrator(ClusterSimulation world, SimNode host) {
         this.world = world;
@@ -109,11 +110,12 @@ final class SimOrchestrator {
         }
         decidedOn = view;
         decidedWith = up;
+        unhealthy = Set.copyOf(host.unhealthy());
         world.measured.ifPresent(SimControlPlane::collectUsage);
         last = timed(
                 ClusterCosts.Work.DECISIONS,
                 () -> reconciler.decide(
-                        believed(), up, Set.of(), ClusterUsage.UNKNOWN, reports, world.now(), world.now() / Plan.MS));
+                        believed(), up, unhealthy, ClusterUsage.UNKNOWN, reports, world.now(), world.now() / Plan.MS));
         reports.keySet().retainAll(last.watch());
         last.watch().forEach(this::ask);
         var writes = new ArrayList<>(last.writes());
@@ -128,6 +130,7 @@ final class SimOrchestrator {
     private boolean isDecisionDue(Set<NodeId> up) {
         return view != decidedOn
                 || !up.equals(decidedWith)
+                || !unhealthy.equals(host.unhealthy())
                 || !last.writes().isEmpty()
                 || !last.watch().isEmpty()
                 || world.now() >= last.wakeAtNanos();

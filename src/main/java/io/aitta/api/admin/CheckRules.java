@@ -287,7 +287,7 @@ final class CheckRules {
                     case DISK_SLOW -> ". Repair the disk, or move the node's replicas away: aitta node drain " + node;
                     case CORRUPT -> ". Check its disk and its log, and stop no other node until it is repaired";
                     // The messages of these faults already say what to do, or that the node recovers on its own.
-                    case ISOLATED, REMOVED, REJOINING -> "";
+                    case ISOLATED, REMOVED, REJOINING, STOPPING -> "";
                 };
         add(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, fault.message() + advice).setNode(node.value());
     }

@@ -132,7 +132,8 @@ public final class LocalReplicas {
                 .filter(group ->
                         group.isVoter(self) && group.majority() < group.voters().size())
                 .anyMatch(group -> group.voters().stream()
-                                .filter(node -> !node.equals(self) && health.isConnected(node))
+                                .filter(node ->
+                                        !node.equals(self) && health.isConnected(node) && !health.isStopping(node))
                                 .count()
                         == group.majority() - 1);
     }

@@ -709,6 +709,12 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                                     + status.role() + " in term " + status.term())));
             return Effect().none();
         }
+        if (adminCommand instanceof ReplicaCommand.Transfer transfer
+                && replicaContext.health().isStopping(transfer.target())) {
+            // The orchestrator may have decided this before it heard of the stop.
+            perform.response().complete(Optional.of(new Declined(adminCommand, transfer.target() + " is stopping")));
+            return Effect().none();
+        }
         if (adminCommand instanceof ReplicaCommand.SlowDown slowDown) {
             local.throttle.startOrExtend(slowDown.learner(), status, local.nowNanos());
             perform.response().complete(Optional.empty());

@@ -98,8 +98,12 @@ public final class PeerCodec {
                 .setExcludesYou(heartbeat.excludesYou())
                 .setFsyncMillis(heartbeat.fsyncMillis());
         heartbeat.reachable().forEach(node -> record.addReachable(node.value()));
-        heartbeat.fault().ifPresent(fault -> record.setFaultKind(fault.kind().name())
-                .setFaultMessage(fault.message()));
+        heartbeat.fault().ifPresent(fault -> {
+            // Release 0.2.0 does not know the kind STOPPING.
+            boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
+            var kind = isStopping ? Fault.Kind.REJOINING : fault.kind();
+            record.setFaultKind(kind.name()).setFaultMessage(fault.message()).setIsStopping(isStopping);
+        });
         return record.build().toByteArray();
     }
 
@@ -113,8 +117,12 @@ public final class PeerCodec {
                 record.getReachableList().stream().map(NodeId::new).collect(Collectors.toSet()),
                 record.getFaultKind().isEmpty()
                         ? Optional.empty()
-                        : Optional.of(new Fault(Fault.Kind.valueOf(record.getFaultKind()), record.getFaultMessage())),
+                        : Optional.of(new Fault(faultKindOf(record), record.getFaultMessage())),
                 record.getFsyncMillis());
+    }
+
+    private static Fault.Kind faultKindOf(PeerHeartbeat record) {
+        return record.getIsStopping() ? Fault.Kind.STOPPING : Fault.Kind.valueOf(record.getFaultKind());
     }
 
     private static io.aitta.proto.record.v1.PeerMessage encode(PeerMessage message) {

@@ -5,17 +5,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
+import io.aitta.partition.replica.host.PrimaryTransfer;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.raft.Input;
+import io.aitta.topology.Topology;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -86,6 +91,32 @@ class PrimaryTransferTest {
         old.await("the role is the other's", () -> next.isPrimary(PARTITION));
         next.write(PARTITION, "k", text("new"));
         assertThat(old.read(PARTITION, "k", ReadLevel.STRONG)).isEqualTo(text("new"));
+    }
+
+    @Test
+    @Tag("slow")
+    void aStoppingNodeGivesItsPrimaryAwayAndDoesNotGetItBack() {
+        var old = n1.isPrimary(PARTITION) ? n1 : n2;
+        var next = old == n1 ? n2 : n1;
+        assertThat(stopGracefully(old)).isEqualTo(PrimaryTransfer.Result.TRANSFERRED);
+        next.await("it knows of the stop", () -> next.isPrimary(PARTITION) && next.health.isStopping(old.id));
+
+        var term = next.status(PARTITION).orElseThrow().term();
+        var back = new ReplicaCommand.Transfer(PARTITION, next.id, term, old.id);
+        assertThat(next.replicas.get(PARTITION).perform(back).join())
+                .contains(new Declined(back, old.id + " is stopping"));
+        assertThat(stopGracefully(next)).as("the last node to stop").isEqualTo(PrimaryTransfer.Result.NOTHING_TO_DO);
+
+        old.health.announceLeave();
+        next.await("it sends no more requests there", () -> !next.health.isReachable(old.id));
+    }
+
+    private static PrimaryTransfer.Result stopGracefully(LiveNode node) {
+        node.health.announceStop();
+        return new PrimaryTransfer(node.id, node.replicas, node.health, () -> Topology.EMPTY)
+                .all(node.kit.system(), Duration.ofMinutes(1))
+                .toCompletableFuture()
+                .join();
     }
 
     private static void writeAtOnce(LiveNode node, String key) {

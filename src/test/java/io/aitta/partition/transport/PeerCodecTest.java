@@ -5,12 +5,18 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
+import io.aitta.health.Fault;
+import io.aitta.health.Heartbeat;
+import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.DiskSpace;
+import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class PeerCodecTest {
@@ -40,6 +46,15 @@ class PeerCodecTest {
             var said = new MessageBatch(N1, N2, 1_000, 7, -8, space, List.of());
             assertThat(PeerCodec.decode(PeerCodec.encode(said))).isEqualTo(said);
         }
+    }
+
+    @Test
+    void aStopIsAnnouncedAsAFaultThatThePreviousReleaseKnows() throws IOException {
+        var fault = new Fault(Fault.Kind.STOPPING, "node n1 is stopping");
+        var said = new Heartbeat(true, true, false, Set.of(N1), Optional.of(fault), 1);
+        byte[] bytes = PeerCodec.encode(said);
+        assertThat(PeerCodec.decodeHeartbeat(bytes)).isEqualTo(said);
+        assertThat(PeerHeartbeat.parseFrom(bytes).getFaultKind()).isEqualTo("REJOINING");
     }
 
     @Test

@@ -194,6 +194,17 @@ class BackupFaultsTest {
     }
 
     @Test
+    void aLogWithoutAnyReadableBatchNamesTheFullBackup() throws IOException {
+        world.backUp(false, false);
+        world.storage.files.subMap("log/", "log0").replaceAll((name, content) -> new byte[1]);
+
+        assertThat(world.verify()).isNotEmpty();
+        assertThat(restored(advice("", "the log cannot be read").get(0))).isEqualTo(world.node.content());
+        assertThat(world.backUp(false, false).holdsAllData()).isTrue();
+        assertThat(restored("")).isEqualTo(world.node.content());
+    }
+
+    @Test
     void anIncrementalBackupWhoseBatchIsLostNamesTheFullOne() throws IOException {
         world.backUp(false, false);
         var first = world.node.content();

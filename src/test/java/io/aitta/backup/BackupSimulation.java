@@ -582,6 +582,10 @@ final class BackupSimulation implements AutoCloseable {
 
     /** A restore is killed, or loses a write or its temporary directory. The next attempt must give the same as ever. */
     private void checkFailedRestore() throws IOException {
+        if (bug == Bug.BATCHES_ARE_NOT_CHAINED) {
+            // The restores below would read the chained files. That bug must be found by a wrong result.
+            return;
+        }
         say("restore with a fault");
         Restored expected;
         try {

@@ -70,8 +70,7 @@ final class RestorePlanner implements Closeable {
         if (options.number().isPresent()) {
             return numbered(options.number().getAsInt(), checkEarly);
         }
-        var log = repository.log();
-        var head = log.head(log.list());
+        var head = head();
         if (head.isEmpty()) {
             return withoutLog(checkEarly);
         }
@@ -81,6 +80,21 @@ final class RestorePlanner implements Closeable {
         return options.batch().isPresent()
                 ? toBatch(head.get(), options.batch().getAsLong(), checkEarly)
                 : toNewest(head.get(), checkEarly);
+    }
+
+    /** The end of the log; empty if there is no log. */
+    private Optional<Head> head() throws IOException {
+        var log = repository.log();
+        try {
+            return log.head(log.list());
+        } catch (BackupException.Corrupt corrupt) {
+            throw new BackupException.Corrupt(corrupt.getMessage() + ", so the log cannot be read"
+                    + catalog.manifests().stream()
+                            .filter(Manifest::holdsAllData)
+                            .reduce((older, newer) -> newer)
+                            .map(full -> "; --until " + full.number() + " restores the newest full backup alone")
+                            .orElse(""));
+        }
     }
 
     private Plan numbered(int number, Consumer<TableBackup> checkEarly) throws IOException {
@@ -102,7 +116,7 @@ final class RestorePlanner implements Closeable {
         } catch (BackupException.Corrupt corrupt) {
             throw new BackupException.Corrupt(corrupt.getMessage() + adviceOfFullBackupBefore(increment));
         }
-        var head = log.head(listing).orElseThrow();
+        var head = head().orElseThrow();
         return withLog(head, new LogEnd.AtBatch(increment.batch()), base -> base.number() < number, checkEarly);
     }
 

@@ -333,8 +333,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         }
         // A child with a higher number is known, so some other partition split earlier. It is not known which one, and
         // any partition will do to fill the gap in the numbers. If every partition has a later child, any bucket
-        // outside
-        // those children will do. There is such a bucket: the missing child began before the later ones were split off.
+        // outside those children will do. There is such a bucket: the missing child began before the later ones were
+        // split off.
         return Optional.of(partitions.stream()
                 .map(PartitionInfo::slots)
                 .filter(range -> Halving.buckets(range) > 1 && later.stream().noneMatch(range::overlaps))

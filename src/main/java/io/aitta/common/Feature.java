@@ -9,10 +9,8 @@ import java.util.Arrays;
  * it. Until then, old and new releases run together and can replace each other. CONTRIBUTING.md has the recipe.
  */
 public enum Feature {
-    /** Everything in release 0.2.0, which is always enabled. */
-    BASE(2),
-    /** What release 0.3.0 adds. */
-    RELEASE_0_3(3);
+    /** Everything in release 0.2.0, which is always enabled. The next feature gets version 3. */
+    BASE(2);
 
     private final int version;
 

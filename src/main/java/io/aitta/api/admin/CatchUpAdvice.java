@@ -14,7 +14,7 @@ public final class CatchUpAdvice {
 
     /** The rate of writes, in bytes per second, at which the next snapshot succeeds. */
     public static long safeWriteRate(CatchUpReport report, long budgetBytes) {
-        return (long) (Math.min(report.getReceiveRate(), budgetBytes / transferSeconds(report)) / MARGIN);
+        return (long) (Math.min((double) report.getReceiveRate(), budgetBytes / transferSeconds(report)) / MARGIN);
     }
 
     /** The binlog budget with which the next snapshot succeeds, if the replica receives faster than clients write. */

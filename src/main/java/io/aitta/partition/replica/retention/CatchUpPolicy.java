@@ -226,7 +226,7 @@ final class CatchUpPolicy {
          */
         double secondsLeft() {
             long sent = receiver.snapshot().sentBytes();
-            double bytesLeft = Math.max(transferBytes - sent, 1 + sent / 16.0);
+            double bytesLeft = Math.max((double) (transferBytes - sent), 1 + sent / 16.0);
             return hasSnapshot() || !needsLimit ? 0 : bytesLeft / Math.max(1, rate.perSecond());
         }
 

@@ -88,7 +88,8 @@ public final class BackupRepository implements Closeable {
     public record Catalog(List<Backup> backups, SortedMap<Integer, Corrupt> unreadable, List<String> directories) {
         /** The highest number of a backup, readable or not; 0 if there is none. */
         public int newest() {
-            int readable = backups.isEmpty() ? 0 : backups.get(backups.size() - 1).number();
+            int readable =
+                    backups.isEmpty() ? 0 : backups.get(backups.size() - 1).number();
             return Math.max(readable, unreadable.isEmpty() ? 0 : unreadable.lastKey());
         }
 

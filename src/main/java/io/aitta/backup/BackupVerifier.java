@@ -94,8 +94,10 @@ public final class BackupVerifier {
     /** Verifies the log. Its size is not known in advance, so the reported total grows as the log is read. */
     private void verifyLog(Catalog catalog) throws IOException {
         var unseen = new ArrayList<>(catalog.increments());
-        readLog(catalog, batch -> unseen.removeIf(
-                backup -> backup.batch() == batch.header().sequence() && backup.batchId() == batch.id()));
+        readLog(
+                catalog,
+                batch -> unseen.removeIf(
+                        backup -> backup.batch() == batch.header().sequence() && backup.batchId() == batch.id()));
         unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
                 + " lost batch " + backup.batch()));
     }
@@ -130,15 +132,20 @@ public final class BackupVerifier {
 
     /** Checks that the log is of the same history as the newest full backup, from which a restore starts. */
     private void checkHistory(Catalog catalog, LogBatch batch, LogChain chain) throws IOException {
-        batch.header().checkpoint().ifPresent(checkpoint -> base = catalog.fullBackups(checkpoint.scope()).stream()
-                .reduce((older, newer) -> newer));
+        batch.header()
+                .checkpoint()
+                .ifPresent(checkpoint ->
+                        base = catalog.fullBackups(checkpoint.scope()).stream().reduce((older, newer) -> newer));
         // After a gap, the table is attached again, and its log indexes cannot be compared with earlier ones.
-        forkChecks.keySet().removeIf(name -> !chain.tables().containsKey(name)
-                || requireNonNull(chain.tables().get(name)).attachedIn() == batch.header().sequence());
+        forkChecks
+                .keySet()
+                .removeIf(name -> !chain.tables().containsKey(name)
+                        || requireNonNull(chain.tables().get(name)).attachedIn()
+                                == batch.header().sequence());
         if (!forkChecks.isEmpty()) {
-            batch.forEach(Manifest.Scope.CLUSTER, (stream, changes) -> Optional.ofNullable(
-                            forkChecks.get(stream.table()))
-                    .ifPresent(check -> check.see(stream, changes)));
+            batch.forEach(
+                    Manifest.Scope.CLUSTER, (stream, changes) -> Optional.ofNullable(forkChecks.get(stream.table()))
+                            .ifPresent(check -> check.see(stream, changes)));
             forkChecks.forEach((name, check) ->
                     check.advance(batch.header(), requireNonNull(chain.tables().get(name))));
             forkChecks.values().removeIf(ForkCheck::isDone);

@@ -188,8 +188,11 @@ final class ChangeShipper implements AutoCloseable {
         for (LoggedTable table : chain.tables().values()) {
             behind += table.positions().isEmpty() ? 1 : 0;
             for (var position : table.positions().entrySet()) {
-                Long head = firstHeads.get(new Id(table.name(), table.definition().epoch(), position.getKey()));
-                behind += head == null ? 1 : Math.max(0, head - position.getValue().index());
+                Long head =
+                        firstHeads.get(new Id(table.name(), table.definition().epoch(), position.getKey()));
+                behind += head == null
+                        ? 1
+                        : Math.max(0, head - position.getValue().index());
             }
         }
         return behind;
@@ -280,7 +283,9 @@ final class ChangeShipper implements AutoCloseable {
 
     /** Whether the next batch has no batch to continue, because the log is new, or its end is missing or corrupt. */
     private boolean isBroken() {
-        return chain.newest().filter(last -> last.sequence() == nextSequence - 1).isEmpty();
+        return chain.newest()
+                .filter(last -> last.sequence() == nextSequence - 1)
+                .isEmpty();
     }
 
     private void checkSameBackup(Checkpoint checkpoint, Topology topology) {
@@ -372,7 +377,8 @@ final class ChangeShipper implements AutoCloseable {
     }
 
     private void publish() {
-        checkpoint().ifPresent(checkpoint -> progress = new Progress(chain.newest().orElseThrow(), checkpoint));
+        checkpoint()
+                .ifPresent(checkpoint -> progress = new Progress(chain.newest().orElseThrow(), checkpoint));
     }
 
     /** One attempt to ship a batch. It changes the shipper's positions only when the batch is stored. */
@@ -416,7 +422,8 @@ final class ChangeShipper implements AutoCloseable {
             this.steadyMillis = newest.map(Header::steadyMillis).orElse(now)
                     + (earlier == null ? 0 : time.after() - earlier.after());
             var steps = steps();
-            this.periodMillis = steps.isEmpty() ? 0 : steps.get(steps.size() - 1).toMillis();
+            this.periodMillis =
+                    steps.isEmpty() ? 0 : steps.get(steps.size() - 1).toMillis();
         }
 
         boolean run() throws IOException {
@@ -552,7 +559,8 @@ final class ChangeShipper implements AutoCloseable {
             Id id = request.id();
             long before = beforeNow(completeUntil.getOrDefault(id, shippedUntil(id.table())));
             long until = before;
-            if (firstHeads.containsKey(id) && requireNonNull(followed.get(id.table())).attachedIn() != nextSequence) {
+            if (firstHeads.containsKey(id)
+                    && requireNonNull(followed.get(id.table())).attachedIn() != nextSequence) {
                 nextHeads.put(id, firstHeads.get(id));
             }
             if (outcome instanceof Changes read) {
@@ -615,7 +623,8 @@ final class ChangeShipper implements AutoCloseable {
             var group = chain.ofGroup()
                     .filter(first -> gaps.isEmpty()
                             && step.isEmpty()
-                            // Each process begins a group, because the steady clock stands still between scheduled runs.
+                            // Each process begins a group, because the steady clock stands still between scheduled
+                            // runs.
                             && ownBatches.containsKey(chain.newestId())
                             && steadyMillis - first.steadyMillis()
                                     < tuning.groupAge().toMillis()

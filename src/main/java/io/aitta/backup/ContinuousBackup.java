@@ -345,7 +345,8 @@ public final class ContinuousBackup implements AutoCloseable {
         if (last == null
                 || last.history() != History.UNCHECKED
                 || !newest.behind().isEmpty()
-                || newest.sequence() <= last.manifest().log().orElseThrow().end().batch() + 1) {
+                || newest.sequence()
+                        <= last.manifest().log().orElseThrow().end().batch() + 1) {
             return false;
         }
         boolean hasForked = fullBackups.hasForked(last.manifest());

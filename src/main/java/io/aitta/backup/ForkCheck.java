@@ -66,7 +66,8 @@ public final class ForkCheck {
         var inBackup = backup.table(logged.name(), logged.definition().epoch());
         for (var file : inBackup.map(TableBackup::files).orElse(List.of())) {
             Position start = logged.positions().get(file.partition());
-            unreached.put(file.partition(), new OfFile(file, start == null ? Fingerprint.UNKNOWN : start.fingerprint()));
+            unreached.put(
+                    file.partition(), new OfFile(file, start == null ? Fingerprint.UNKNOWN : start.fingerprint()));
         }
     }
 

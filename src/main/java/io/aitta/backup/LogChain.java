@@ -28,9 +28,8 @@ public final class LogChain {
     Optional<String> breakBefore(LogBatch batch) {
         Header header = batch.header();
         // A batch that lists the tables says itself where its streams begin, so the list is compared instead.
-        var mismatch = header.tables().isPresent()
-                ? breakInTables(header.tables().get())
-                : breakInStreams(header.streams());
+        var mismatch =
+                header.tables().isPresent() ? breakInTables(header.tables().get()) : breakInStreams(header.streams());
         boolean continuesAnother = header.previous() != LogBatch.NO_BATCH
                 && newestId != LogBatch.NO_BATCH
                 && header.previous() != newestId;
@@ -93,9 +92,8 @@ public final class LogChain {
             var table = tables.get(stream.table());
             if (table != null) {
                 table.positions().put(stream.partition(), stream.end());
-                stream.splits()
-                        .forEach((child, index) ->
-                                table.positions().put(child, stream.end().ofChild(index)));
+                stream.splits().forEach((child, index) -> table.positions()
+                        .put(child, stream.end().ofChild(index)));
             }
         }
         newest = Optional.of(header);

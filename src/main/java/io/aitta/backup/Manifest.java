@@ -98,7 +98,8 @@ public record Manifest(
      * after this time. A write that is dated far beyond the end of the backup had a wrong clock, and is disregarded.
      */
     public long restorableFromMillis() {
-        long end = Math.max(completedMillis, log.map(span -> span.end().readMillis()).orElse(0L));
+        long end = Math.max(
+                completedMillis, log.map(span -> span.end().readMillis()).orElse(0L));
         return tables.stream()
                 .flatMap(table -> table.files().stream())
                 .mapToLong(PartitionFile::timestampMillis)

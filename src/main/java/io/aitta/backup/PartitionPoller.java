@@ -146,7 +146,13 @@ final class PartitionPoller implements AutoCloseable {
             Partition state = lastReads.containsKey(request.id()) ? live.get(request.id()) : null;
             if (state != null && endsAt(state, request.after())) {
                 var stream = request.streamTo(request.after(), Map.of(), 0);
-                outcomes.put(request, new Changes(stream, new byte[0], OptionalLong.empty(), stream.end().index()));
+                outcomes.put(
+                        request,
+                        new Changes(
+                                stream,
+                                new byte[0],
+                                OptionalLong.empty(),
+                                stream.end().index()));
             } else {
                 due.add(request);
             }

@@ -42,7 +42,9 @@ public final class Retention {
     static List<Integer> deleteBefore(
             BackupRepository repository, Catalog catalog, Backup newest, Optional<Integer> oldestKept)
             throws IOException {
-        var expired = oldestKept.map(oldest -> expired(catalog, newest.scope(), oldest)).orElseGet(TreeSet::new);
+        var expired = oldestKept
+                .map(oldest -> expired(catalog, newest.scope(), oldest))
+                .orElseGet(TreeSet::new);
         // Delete the newest first, so that no backup outlasts the backup on which it is based.
         for (int number : expired.descendingSet()) {
             repository.deleteManifest(number);

@@ -147,10 +147,17 @@ public final class ScheduledBackup {
         var base = usableBase(catalog, gaps, shipper.firstBatch());
         boolean resumes = options.resume() && fullBackups.canResume(gaps, progress::warn);
         // This also reads the new batches back, which the restore of a full backup needs too.
-        var increment = incrementTo(shipper, catalog.newest() + 1, started, base.map(Manifest::number).orElse(0));
+        var increment = incrementTo(
+                shipper,
+                catalog.newest() + 1,
+                started,
+                base.map(Manifest::number).orElse(0));
         if (base.isEmpty() || resumes) {
             // The nodes retain their binlogs from the backup's start, and the next run needs them from the log's end.
-            return creator.create(resumes, isLocked, OptionalLong.of(shipper.progress().newest().readMillis()));
+            return creator.create(
+                    resumes,
+                    isLocked,
+                    OptionalLong.of(shipper.progress().newest().readMillis()));
         }
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
         repository.complete(increment);
@@ -298,15 +305,17 @@ public final class ScheduledBackup {
                     throw new Corrupt("batch " + sequence + " in '" + repository.location() + "' was deleted or"
                             + " replaced by another process; start the backup again");
                 }
-                batch.forEach(options.scope(), (stream, changes) ->
-                        events.merge(stream.table(), (long) changes.size(), Long::sum));
+                batch.forEach(
+                        options.scope(),
+                        (stream, changes) -> events.merge(stream.table(), (long) changes.size(), Long::sum));
                 bytes += batch.bytes();
                 verified(batch.bytesOfChanges());
             }
         }
         var tables = new ArrayList<Increment.Table>();
-        shipper.partitions().forEach((name, partitions) ->
-                tables.add(new Increment.Table(name, partitions, events.getOrDefault(name, 0L))));
+        shipper.partitions()
+                .forEach((name, partitions) ->
+                        tables.add(new Increment.Table(name, partitions, events.getOrDefault(name, 0L))));
         return new Increment(number, started, options.scope(), base, last, shipper.newestId(), bytes, tables);
     }
 }

@@ -83,7 +83,8 @@ public final class EvaluatorWarmUp {
 
     private static byte[] redis(String... arguments) {
         var command = RedisCommand.newBuilder()
-                .addAllArguments(Stream.of(arguments).map(EvaluatorWarmUp::bytes).toList());
+                .addAllArguments(
+                        Stream.of(arguments).map(EvaluatorWarmUp::bytes).toList());
         var table = TableSettings.newBuilder()
                 .setMaxKeyBytes(MAX_BYTES)
                 .setMaxValueBytes(MAX_BYTES)

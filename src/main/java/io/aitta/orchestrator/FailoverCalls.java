@@ -74,8 +74,8 @@ public final class FailoverCalls implements RegionFailover.Environment {
     private CompletionStage<Optional<Holdings>> holdingsOf(NodeInfo node, long epoch, List<Held> before) {
         return this.<Holdings>ask(node, replyTo -> new GetHoldings(epoch, before.size(), replyTo))
                 .thenCompose(response -> {
-                    Optional<Holdings> all = response.map(page -> page.with(
-                            Stream.concat(before.stream(), page.replicas().stream())
+                    Optional<Holdings> all =
+                            response.map(page -> page.with(Stream.concat(before.stream(), page.replicas().stream())
                                     .toList()));
                     return response.isPresent() && response.get().replicas().size() == FailoverAgent.PAGE
                             ? holdingsOf(node, epoch, all.get().replicas())

@@ -101,7 +101,8 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
     }
 
     private CompletionStage<Outcome> survey(FailOverRequest request, Topology known) {
-        List<NodeInfo> asked = known.nodes().stream().filter(NodeInfo::hasAddress).toList();
+        List<NodeInfo> asked =
+                known.nodes().stream().filter(NodeInfo::hasAddress).toList();
         return fromAll(asked, node -> environment.holdingsOf(node, known.epoch()))
                 .thenCompose(holdings -> {
                     List<Topology> newer = holdings.values().stream()
@@ -113,8 +114,7 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
                             .filter(other -> other.clusterId().equals(known.clusterId()))
                             .max(Comparator.comparing(Topology::epoch))
                             .orElse(known);
-                    boolean hasAskedAll =
-                            List.copyOf(last.nodes()).equals(List.copyOf(known.nodes()));
+                    boolean hasAskedAll = List.copyOf(last.nodes()).equals(List.copyOf(known.nodes()));
                     return successorAmong(holdings.values(), newer, known)
                             .map(successor -> completed(begunEarlier(known.clusterId(), successor)))
                             .orElseGet(() -> hasAskedAll ? decide(request, last, holdings) : survey(request, last));

@@ -87,8 +87,8 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         var checkpoint = Checkpoint.resume(
                 sidecarOf(file),
                 what,
-                other -> "'" + file + "' was started as " + other + "; it cannot be continued as " + what
-                        + START_AGAIN);
+                other ->
+                        "'" + file + "' was started as " + other + "; it cannot be continued as " + what + START_AGAIN);
         if (checkpoint.isEmpty()) {
             if (Files.exists(file) && endsWithinRow(file)) {
                 throw new IOException("'" + file + "' is incomplete, and its progress file is missing" + START_AGAIN);
@@ -98,8 +98,8 @@ public final class ExportFile implements Pump.Sink<Object>, AutoCloseable {
         long written = writtenBytes(format, checkpoint.get());
         long there = Files.exists(file) ? Files.size(file) : 0;
         if (there < written) {
-            throw new IOException("'" + file + "' has " + there + " bytes, but " + written
-                    + " were written" + START_AGAIN);
+            throw new IOException(
+                    "'" + file + "' has " + there + " bytes, but " + written + " were written" + START_AGAIN);
         }
         return Optional.of(open(file, format, checkpoint.get()));
     }

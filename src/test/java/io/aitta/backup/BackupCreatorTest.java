@@ -67,8 +67,7 @@ class BackupCreatorTest extends BackupFixture {
         backup(Manifest.Scope.CLUSTER).run();
         Path interrupted = Files.createDirectory(root.resolve(BackupRepository.newDirectory(2)));
         Path copied = Files.writeString(interrupted.resolve("copied"), "data");
-        assertThatThrownBy(backup(Manifest.Scope.of("nope"))::run)
-                .hasMessageContaining("no table");
+        assertThatThrownBy(backup(Manifest.Scope.of("nope"))::run).hasMessageContaining("no table");
         assertThat(copied).exists();
     }
 
@@ -252,8 +251,7 @@ class BackupCreatorTest extends BackupFixture {
                         : method.invoke(storage, arguments);
         var faulty = new BackupRepository((BackupStorage) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {BackupStorage.class}, losesRecords));
-        assertThatThrownBy(
-                        new BackupCreator(faulty, source, Manifest.Scope.CLUSTER, now -> {}, trouble -> {})::run)
+        assertThatThrownBy(new BackupCreator(faulty, source, Manifest.Scope.CLUSTER, now -> {}, trouble -> {})::run)
                 .isInstanceOf(BackupException.Corrupt.class);
         assertThat(BackupRepository.in(root).catalog().newest()).isZero();
     }
@@ -334,8 +332,7 @@ class BackupCreatorTest extends BackupFixture {
 
     @Test
     void anUnknownTableIsNamed() throws IOException {
-        assertThatThrownBy(() -> backup(Manifest.Scope.of("nope"))
-                        .run())
+        assertThatThrownBy(() -> backup(Manifest.Scope.of("nope")).run())
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining("'nope'");
         backup(Manifest.Scope.CLUSTER).run();

@@ -118,11 +118,7 @@ class BackupFilesTest extends BackupFixture {
         try {
             put("u", "key-2", "later");
             new BackupCreator(
-                            BackupRepository.in(elsewhere),
-                            source,
-                            Manifest.Scope.of("u"),
-                            state -> {},
-                            trouble -> {})
+                            BackupRepository.in(elsewhere), source, Manifest.Scope.of("u"), state -> {}, trouble -> {})
                     .run();
             Files.copy(
                     directoryOf(elsewhere, 1).resolve(name), file, java.nio.file.StandardCopyOption.REPLACE_EXISTING);

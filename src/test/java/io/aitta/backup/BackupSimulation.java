@@ -126,7 +126,10 @@ final class BackupSimulation implements AutoCloseable {
             world.records = record -> {
                 var without = record.toBuilder();
                 if (record.hasEnd()) {
-                    without.getEndBuilder().clearLastFingerprint().getPositionBuilder().clearFingerprint();
+                    without.getEndBuilder()
+                            .clearLastFingerprint()
+                            .getPositionBuilder()
+                            .clearFingerprint();
                 }
                 return without.build();
             };
@@ -310,7 +313,8 @@ final class BackupSimulation implements AutoCloseable {
         record();
         if (random.nextInt(4) == 0) {
             say("the clock is wrong for one write");
-            world.node.write("a", key(), "value-" + values++, world.clockMillis() + (random.nextBoolean() ? 30 : -30) * DAY);
+            world.node.write(
+                    "a", key(), "value-" + values++, world.clockMillis() + (random.nextBoolean() ? 30 : -30) * DAY);
         } else {
             long[] errors = {-8 * DAY, -3 * HOUR, 3 * HOUR, 8 * DAY};
             world.clockErrorMillis = right == 0 ? errors[random.nextInt(errors.length)] : 0;
@@ -334,8 +338,8 @@ final class BackupSimulation implements AutoCloseable {
                 Scope.CLUSTER, random.nextInt(8) == 0, random.nextBoolean(), keep.orElse(Integer.MAX_VALUE), true));
         say("made " + (made.holdsAllData() ? "full" : "incremental") + " backup " + made.number());
         // A resumed backup has the writes from before its first start.
-        boolean isResumed = made.startedMillis() < history.get(moment).clockMillis()
-                || made.startedMillis() > world.clockMillis();
+        boolean isResumed =
+                made.startedMillis() < history.get(moment).clockMillis() || made.startedMillis() > world.clockMillis();
         numbered.put(made.number(), isResumed ? 0 : moment);
         Retention.apply(world.repository, made, keep).forEach(numbered::remove);
         return made;
@@ -386,8 +390,8 @@ final class BackupSimulation implements AutoCloseable {
             world.pass(HOUR + 60_000);
             ship();
             withFaults("merge", true, () -> maintain(process));
-            promised.removeIf(moment ->
-                    world.retention.isPresent() && world.trueMillis - moment.trueMillis() > RETENTION.toMillis() - HOUR / 2);
+            promised.removeIf(moment -> world.retention.isPresent()
+                    && world.trueMillis - moment.trueMillis() > RETENTION.toMillis() - HOUR / 2);
         }
     }
 
@@ -705,7 +709,8 @@ final class BackupSimulation implements AutoCloseable {
 
     private static Map<String, String> partOf(Map<String, Map<String, String>> content, String table, int quarter) {
         var part = new TreeMap<>(content.getOrDefault(table, Map.of()));
-        part.keySet().removeIf(key -> SimulatedNode.slotOf(key) * SimulatedNode.MAX_PARTITIONS / KeyHash.SLOTS != quarter);
+        part.keySet()
+                .removeIf(key -> SimulatedNode.slotOf(key) * SimulatedNode.MAX_PARTITIONS / KeyHash.SLOTS != quarter);
         return part;
     }
 

@@ -102,7 +102,9 @@ class ClusterBackupTest {
 
             var restored = as(admin, node, "restore " + backups + " --overwrite");
 
-            assertThat(restored.out()).as("the newest backup has only one table").contains("from backup 1");
+            assertThat(restored.out())
+                    .as("the newest backup has only one table")
+                    .contains("from backup 1");
             assertThat(restored.err()).contains("users are not restored into their own cluster");
             assertThat(run(node, "get greeting")).isEqualTo("hello\n");
             assertThat(run(node, "user list")).doesNotContain("app");

@@ -244,13 +244,7 @@ class ContinuousBackupTest extends BackupFixture {
                 }
                 // A backup that is made beside the log, and ahead of it, is the base for later times.
                 case 4 ->
-                    new BackupCreator(
-                                    BackupRepository.in(root),
-                                    source,
-                                    Scope.CLUSTER,
-                                    now -> {},
-                                    notes::add)
-                            .run();
+                    new BackupCreator(BackupRepository.in(root), source, Scope.CLUSTER, now -> {}, notes::add).run();
                 default -> {
                     ship();
                     backup.merge();

@@ -16,15 +16,7 @@ final class OldLogs {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private static final List<String> NEW_FIELDS = List.of(
-            "previous",
-            "begin",
-            "fingerprint",
-            "doneMillis",
-            "steadyMillis",
-            "steps",
-            "lastBatch",
-            "nextBatch",
-            "log");
+            "previous", "begin", "fingerprint", "doneMillis", "steadyMillis", "steps", "lastBatch", "nextBatch", "log");
 
     private OldLogs() {}
 

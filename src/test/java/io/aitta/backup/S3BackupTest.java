@@ -245,8 +245,7 @@ class S3BackupTest extends BackupFixture {
             }
         };
         try (var backups = new BackupRepository(S3Storage.open(url, s3.environment()))) {
-            var slower = new BackupCreator(
-                    backups, source, Manifest.Scope.of("t"), now -> {}, warning -> {});
+            var slower = new BackupCreator(backups, source, Manifest.Scope.of("t"), now -> {}, warning -> {});
             assertThatThrownBy(slower::run).hasMessageContaining("at the same time, and completed first");
         }
         assertThat(succeeds("backup verify " + url)).contains("1 backup,", "no corruption found");

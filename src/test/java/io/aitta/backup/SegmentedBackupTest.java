@@ -49,7 +49,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SegmentedBackupTest extends BackupFixture {
     private static final int KEYS = 24;
     private static final int SMALL_SEGMENT_BYTES = 120;
-    private static final Tuning SMALL = new Tuning(SMALL_SEGMENT_BYTES, Duration.ofHours(1), 1 << 20, Duration.ZERO, 64);
+    private static final Tuning SMALL =
+            new Tuning(SMALL_SEGMENT_BYTES, Duration.ofHours(1), 1 << 20, Duration.ZERO, 64);
 
     private final EveryType redis = new EveryType(aitta.redisAddress());
     private final List<ReadPartitionRequest> requests = new CopyOnWriteArrayList<>();

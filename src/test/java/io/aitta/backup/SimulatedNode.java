@@ -235,7 +235,12 @@ final class SimulatedNode {
                 .toList();
         var next = left.size() > rows.size() ? rows.get(rows.size() - 1).key() : null;
         return new ScanReply.Page(
-                new ReplicaStore.Page(rows, next), "", partition.index, term, partition.timestampMillis, partition.slots);
+                new ReplicaStore.Page(rows, next),
+                "",
+                partition.index,
+                term,
+                partition.timestampMillis,
+                partition.slots);
     }
 
     /** A page has up to three entries. */

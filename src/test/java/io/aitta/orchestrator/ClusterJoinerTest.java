@@ -103,7 +103,14 @@ class ClusterJoinerTest {
                 List.of(),
                 false));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222, 0, NEWEST, true, List.of(), false));
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0),
+                false,
+                2222,
+                0,
+                NEWEST,
+                true,
+                List.of(),
+                false));
         assertThat(found).succeedsWithin(TIMEOUT).isEqualTo("n2 at 127.0.0.1:2222");
     }
 
@@ -112,9 +119,23 @@ class ClusterJoinerTest {
         var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
         var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1, 98, 98, true, List.of(), false));
+                new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0),
+                false,
+                1,
+                98,
+                98,
+                true,
+                List.of(),
+                false));
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2, 99, 99, true, List.of(), false));
+                new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0),
+                false,
+                2,
+                99,
+                99,
+                true,
+                List.of(),
+                false));
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()

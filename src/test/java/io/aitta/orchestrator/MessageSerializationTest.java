@@ -86,7 +86,8 @@ class MessageSerializationTest {
         survives(new FailoverAgent.GetHoldings(
                 5, 1_000, KIT.<FailoverAgent.Holdings>createTestProbe().getRef()));
         survives(new FailoverAgent.Holdings(true, List.of(held), topology, "c", false, null));
-        survives(new FailoverAgent.Holdings(false, List.of(), topology, "", true, new FailoverAgent.Directory("i", "c")));
+        survives(new FailoverAgent.Holdings(
+                false, List.of(), topology, "", true, new FailoverAgent.Directory("i", "c")));
         survives(new FailoverAgent.Adopt(
                 topology, KIT.<FailoverAgent.Adopted>createTestProbe().getRef()));
         survives(new FailoverAgent.Adopted("c"));

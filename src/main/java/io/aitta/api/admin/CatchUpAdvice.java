@@ -39,12 +39,19 @@ public final class CatchUpAdvice {
                 primary,
                 budgetBytes >> 20);
         if (report.getWriteLimit() > 0) {
-            return String.format(Locale.ROOT, "%s slows writes down to %,d KiB/s until it has caught up. ", replica, report.getWriteLimit() >> 10)
+            return String.format(
+                            Locale.ROOT,
+                            "%s slows writes down to %,d KiB/s until it has caught up. ",
+                            replica,
+                            report.getWriteLimit() >> 10)
                     + facts + "More binlog (aitta.replication.retention-size) avoids this next time";
         }
         long safeKib = safeWriteRate(report, budgetBytes) >> 10;
         String advice = safeKib > 0
-                ? String.format(Locale.ROOT, "Keep the partition's writes below %,d KiB/s until the replica has caught up", safeKib)
+                ? String.format(
+                        Locale.ROOT,
+                        "Keep the partition's writes below %,d KiB/s until the replica has caught up",
+                        safeKib)
                 : "Pause the partition's writes until the replica has caught up";
         long neededBytes = safeBudgetBytes(report);
         if (report.getReceiveRate() <= report.getDemand()) {

@@ -160,7 +160,8 @@ record RegionChecks(CheckRules.ClusterState cluster) {
     }
 
     private String remedyFor(String zone) {
-        if (cluster.topology().nodes().stream().anyMatch(node -> node.takesReplicas() && Zones.covers(zone, node.zone()))) {
+        if (cluster.topology().nodes().stream()
+                .anyMatch(node -> node.takesReplicas() && Zones.covers(zone, node.zone()))) {
             return "Unless learners are being added, see whether the nodes there are up and have disk space";
         }
         return strayNode()

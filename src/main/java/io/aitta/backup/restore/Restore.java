@@ -45,7 +45,7 @@ public final class Restore {
      *
      * @param as the new name of the table; only for a single table; empty to keep the name
      * @param number the number of the backup to restore; empty for the newest, or the one that {@code untilMillis}
-     *     needs. 
+     *     needs.
      * @param untilMillis the point in time to restore, in Unix milliseconds by the clocks of the cluster that was
      *     backed up; later changes are left out. Empty to restore all changes
      * @param batch with {@code untilMillis}, a batch of the log that says which occurrence of that time is meant, if the
@@ -197,7 +197,8 @@ public final class Restore {
             var plans = found.tables().stream()
                     .map(table -> plan(table.table(), table.partitions(), table.parts()))
                     .toList();
-            return restore(found.backup(), found.logUntilMillis(), plans, clusterData(found.backup(), found.clusterData()));
+            return restore(
+                    found.backup(), found.logUntilMillis(), plans, clusterData(found.backup(), found.clusterData()));
         }
     }
 
@@ -217,7 +218,8 @@ public final class Restore {
     private Result restore(Manifest manifest, long logUntilMillis, List<Plan> plans, ClusterData clusterData)
             throws IOException {
         plans.forEach(this::checkTarget);
-        omissions.ofScope(manifest, options.scope(), plans.stream().map(Plan::as).toList());
+        omissions.ofScope(
+                manifest, options.scope(), plans.stream().map(Plan::as).toList());
         verify(plans);
         var clock = clusterClock();
         if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
@@ -332,10 +334,13 @@ public final class Restore {
         var files = new LinkedHashMap<String, BackupFile>();
         plans.stream()
                 .flatMap(Plan::files)
-                .forEach(stored -> files.put(stored.name(stored.file().segments().get(0)), stored));
+                .forEach(
+                        stored -> files.put(stored.name(stored.file().segments().get(0)), stored));
         begin(
                 Phase.VERIFY,
-                files.values().stream().mapToLong(stored -> stored.file().bytes()).sum());
+                files.values().stream()
+                        .mapToLong(stored -> stored.file().bytes())
+                        .sum());
         for (BackupFile stored : files.values()) {
             ChunkReader.verify(repository.storage(), stored, this::advance);
         }

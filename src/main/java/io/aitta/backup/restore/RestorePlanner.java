@@ -129,7 +129,8 @@ final class RestorePlanner implements Closeable {
     }
 
     private Plan withoutLog(Consumer<TableBackup> checkEarly) throws IOException {
-        if (catalog.newest() > 0 && (options.batch().isPresent() || options.untilMillis().isPresent())) {
+        if (catalog.newest() > 0
+                && (options.batch().isPresent() || options.untilMillis().isPresent())) {
             throw new BackupException("'" + repository.location() + "' has no log of changes, so it has no other states"
                     + " than its backups. Choose one from 'aitta backup list' with --until NUMBER. Release 0.2.0"
                     + " restores a time between its own incremental backups");
@@ -151,12 +152,15 @@ final class RestorePlanner implements Closeable {
                 .filter(backup -> !head.checkpoint().scope().covers(options.scope())
                         || backup.log()
                                 .map(span -> span.start().batch() >= last)
-                                .orElseGet(() -> backup.startedMillis() >= head.newest().readMillis()))
+                                .orElseGet(() ->
+                                        backup.startedMillis() >= head.newest().readMillis()))
                 .filter(backup -> bases.stream()
-                        .noneMatch(base -> base.number() > backup.number() && base.scope().covers(options.scope())))
+                        .noneMatch(base ->
+                                base.number() > backup.number() && base.scope().covers(options.scope())))
                 .reduce((older, newer) -> newer);
         if (bases.isEmpty() || overtaking.isPresent()) {
-            return numbered(bases.isEmpty() ? catalog.newest() : overtaking.get().number(), checkEarly);
+            return numbered(
+                    bases.isEmpty() ? catalog.newest() : overtaking.get().number(), checkEarly);
         }
         Manifest newest = bases.get(bases.size() - 1);
         if (catalog.lastNamedBatch() > last) {
@@ -186,10 +190,8 @@ final class RestorePlanner implements Closeable {
     }
 
     private Plan toTime(Head head, long millis, Consumer<TableBackup> checkEarly) throws IOException {
-        boolean isLogged = options.scope()
-                .table()
-                .map(head.checkpoint().scope()::includes)
-                .orElse(true);
+        boolean isLogged =
+                options.scope().table().map(head.checkpoint().scope()::includes).orElse(true);
         var ranges = isLogged
                 ? RestorableRanges.of(head, catalog, options.scope()).ranges()
                 : List.<RestorableRanges.Range>of();

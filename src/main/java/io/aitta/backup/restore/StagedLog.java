@@ -2,7 +2,6 @@ package io.aitta.backup.restore;
 
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
-import io.aitta.backup.BackupException.Forked;
 import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog;
 import io.aitta.backup.BackupLog.Head;

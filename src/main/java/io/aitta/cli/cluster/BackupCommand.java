@@ -506,10 +506,14 @@ final class BackupCommand extends CommandGroup {
 
     static ObjectNode summary(Backup backup) {
         List<PartitionFile> files = backup instanceof Manifest full
-                ? full.tables().stream().flatMap(table -> table.files().stream()).toList()
+                ? full.tables().stream()
+                        .flatMap(table -> table.files().stream())
+                        .toList()
                 : List.of();
         int partitions = backup instanceof Increment increment
-                ? increment.tables().stream().mapToInt(Increment.Table::partitions).sum()
+                ? increment.tables().stream()
+                        .mapToInt(Increment.Table::partitions)
+                        .sum()
                 : files.size();
         return Json.object()
                 .put("number", backup.number())

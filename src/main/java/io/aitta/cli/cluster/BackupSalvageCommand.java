@@ -69,8 +69,7 @@ final class BackupSalvageCommand extends CliCommand {
             // The salvaged backup would count as the newest backup in that location, although its data may be older.
             throw CommandException.badInput(Text.quote(backups.location()) + " has backups; name another location");
         }
-        var made = new BackupCreator(backups, new Source(tables), Manifest.Scope.CLUSTER, now -> {}, this::warn)
-                .run();
+        var made = new BackupCreator(backups, new Source(tables), Manifest.Scope.CLUSTER, now -> {}, this::warn).run();
         tables.incomplete()
                 .forEach(table -> warn("table " + Text.quote(table)
                         + " is left out, because the store lacks some or all of its partitions"));

@@ -357,7 +357,9 @@ final class ImportCommand extends CliCommand {
                         .setSinglePartition(true)
                         .build());
             }
-            var timeout = follows() ? timeoutOption().orElse(LiveImport.TIMEOUT) : settings().timeout();
+            var timeout = follows()
+                    ? timeoutOption().orElse(LiveImport.TIMEOUT)
+                    : settings().timeout();
             return client().table(table).withDeadline(timeout);
         }
 

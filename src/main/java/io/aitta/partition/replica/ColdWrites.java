@@ -135,7 +135,8 @@ final class ColdWrites implements Deferral {
 
     private Map<ByteBuffer, Requested> requestedBy(Connection connection) {
         var byOperation = new HashMap<ByteBuffer, Requested>();
-        loads.getOrDefault(connection, List.of()).forEach(each -> byOperation.put(ByteBuffer.wrap(each.operation), each));
+        loads.getOrDefault(connection, List.of())
+                .forEach(each -> byOperation.put(ByteBuffer.wrap(each.operation), each));
         return byOperation;
     }
 

@@ -108,9 +108,7 @@ final class ImportLoop {
         int keys = state.outdatedKeys();
         return ReplicationLag.describe(lags)
                 + shards.unsettled().map(reason -> "  " + reason).orElse("")
-                + (slots + keys == 0
-                        ? ""
-                        : String.format(Locale.ROOT, "  outdated: %,d slots, %,d keys", slots, keys))
+                + (slots + keys == 0 ? "" : String.format(Locale.ROOT, "  outdated: %,d slots, %,d keys", slots, keys))
                 + (finishes ? "  waiting for the writers to stop" : "");
     }
 
@@ -202,7 +200,8 @@ final class ImportLoop {
      */
     private void connect(FollowedPrimary primary) throws IOException {
         state.drain();
-        if (primary.reconnects > 0 || shards.withHistory(primary.replicationId()).isEmpty()) {
+        if (primary.reconnects > 0
+                || shards.withHistory(primary.replicationId()).isEmpty()) {
             shards.survey();
         }
         var shard = shards.withHistory(primary.replicationId())
@@ -238,9 +237,10 @@ final class ImportLoop {
 
     /** A replaced primary forgets its history when it loads a snapshot of the new one. */
     private TransferFailure lostChangesOnReplica(Shard shard, RedisInfo info) throws IOException {
-        return new TransferFailure(shard.address() + " no longer has the changes that the import needs, but its primary "
-                + info.primary(address) + " may have them; continue with --resume, the URL of that primary and"
-                + " '--progress-file " + host.progressFile() + "'");
+        return new TransferFailure(
+                shard.address() + " no longer has the changes that the import needs, but its primary "
+                        + info.primary(address) + " may have them; continue with --resume, the URL of that primary and"
+                        + " '--progress-file " + host.progressFile() + "'");
     }
 
     /**
@@ -323,7 +323,8 @@ final class ImportLoop {
                 && Coverage.without(primary.coverage.slots(), shards.ownedSlots())
                         .isEmpty()) {
             state.removePrimary(primary);
-            target.warn("the shard of " + primary.address() + " is gone; its slots will be copied from their new owners");
+            target.warn(
+                    "the shard of " + primary.address() + " is gone; its slots will be copied from their new owners");
         }
     }
 

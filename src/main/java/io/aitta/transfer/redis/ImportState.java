@@ -450,7 +450,8 @@ final class ImportState implements Closeable {
             table(ofDatabase.getKey()).add(primary.source, new Write(link.offset(), commands));
             changes += ofDatabase.getValue().size();
         }
-        boolean isIdle = changes == primary.read.changes() && transaction.flushedSlots().isEmpty();
+        boolean isIdle =
+                changes == primary.read.changes() && transaction.flushedSlots().isEmpty();
         long idleBytes = isIdle ? link.offset() - primary.read.changedOffset() : 0;
         primary.read = new Position(link.offset(), transaction.database(), changes, idleBytes);
         primary.saw(transaction);

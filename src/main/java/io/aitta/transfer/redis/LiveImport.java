@@ -30,7 +30,8 @@ public final class LiveImport {
      * that is too large is only rejected after that time, and the import would repeat it for ever if it never saw the
      * rejection.
      */
-    public static final Duration TIMEOUT = Duration.ofNanos(TimeLimit.DEFAULT_NANOS).multipliedBy(6);
+    public static final Duration TIMEOUT =
+            Duration.ofNanos(TimeLimit.DEFAULT_NANOS).multipliedBy(6);
 
     private static final long SMALL_BACKLOG_BYTES = 16 << 20;
 

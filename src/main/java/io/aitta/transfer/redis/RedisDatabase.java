@@ -50,8 +50,8 @@ final class RedisDatabase implements AutoCloseable {
     static final String START_AGAIN = "; flush the database in Redis and start again without --resume";
 
     /** The advice for ending an export without {@code --finish}. */
-    static final String ACCEPT = "To accept Redis as it is, run 'DEL aitta:export aitta:export:outdated"
-            + " aitta:export:staging' there";
+    static final String ACCEPT =
+            "To accept Redis as it is, run 'DEL aitta:export aitta:export:outdated" + " aitta:export:staging' there";
 
     /** The advice for a database without an export's state, which may belong to the application by now. */
     static final String VERIFY_OR_START_AGAIN = ". If the export has ended, --verify shows whether Redis equals the"

@@ -218,8 +218,8 @@ public final class RedisExporter {
         try {
             while (true) {
                 try (var database = new RedisDatabase(address);
-                        var rows = new PartitionRows(
-                                host::temporaryFile, PartitionRows.Use.COMMANDS, this::keepIndex)) {
+                        var rows =
+                                new PartitionRows(host::temporaryFile, PartitionRows.Use.COMMANDS, this::keepIndex)) {
                     redis = database;
                     snapshot = rows;
                     begin(mode, resume);

@@ -225,11 +225,7 @@ final class Shards {
                 throw new IOException("it is no longer a primary with slots");
             }
             return Optional.of(new Shard(
-                    primary.address,
-                    self.id,
-                    Coverage.parse(self.slots),
-                    info.replicationId(),
-                    info.previousId()));
+                    primary.address, self.id, Coverage.parse(self.slots), info.replicationId(), info.previousId()));
         } catch (IOException e) {
             failure = primary.address + ": " + Exceptions.messageOf(e);
             return Optional.empty();

@@ -77,7 +77,9 @@ final class Snapshots {
         }
         for (var shard : shards) {
             var primary = followed.get(shard);
-            if (primary == null || primary.coverage.outdatedCount() > 0 || shard.slots().intersects(missing)) {
+            if (primary == null
+                    || primary.coverage.outdatedCount() > 0
+                    || shard.slots().intersects(missing)) {
                 load(shard, primary, missing);
                 state.changePlan();
             }

@@ -708,8 +708,8 @@ class CheckServiceTest {
         assertThat(beforeRestart()).noneMatch(finding -> finding.contains("east"));
         var response = check(ONE_LOOK_MILLIS);
         assertThat(response.getAbsentZonesList()).containsExactly("east");
-        assertThat(response.getFindingsList()).anyMatch(finding -> finding.getMessage()
-                .contains("east has no replica of 3 partitions"));
+        assertThat(response.getFindingsList())
+                .anyMatch(finding -> finding.getMessage().contains("east has no replica of 3 partitions"));
 
         var returned = PublicTopologyTest.cluster(4, Map.of()).node(new NodeId("n004"));
         TestViews.offer(

@@ -32,7 +32,15 @@ class AbortedTransactionTest extends RedisNodeFixture {
 
     @Test
     void commandsWithoutKeysRunInOrderAndBeforeThePipelineContinues() {
-        send(client, "MULTI", "CLIENT GETNAME", "SET k 1", "CLIENT SETNAME a", "CLIENT GETNAME", "EXEC", "CLIENT GETNAME");
+        send(
+                client,
+                "MULTI",
+                "CLIENT GETNAME",
+                "SET k 1",
+                "CLIENT SETNAME a",
+                "CLIENT GETNAME",
+                "EXEC",
+                "CLIENT GETNAME");
         expect(client, "OK", "QUEUED", "QUEUED", "QUEUED", "QUEUED", "[null, OK, OK, a]", "a");
     }
 

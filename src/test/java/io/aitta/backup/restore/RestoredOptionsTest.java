@@ -66,8 +66,7 @@ class RestoredOptionsTest extends BackupFixture {
     }
 
     private void backUp() throws IOException {
-        new BackupCreator(BackupRepository.in(root), source, Manifest.Scope.CLUSTER, now -> {}, trouble -> {})
-                .run();
+        new BackupCreator(BackupRepository.in(root), source, Manifest.Scope.CLUSTER, now -> {}, trouble -> {}).run();
     }
 
     private TableOptions restoredOptions() throws IOException {

@@ -65,7 +65,9 @@ class ImportGuestTest extends LiveImportFixture {
         try (var importer = follow(primary)) {
             // After SENTINEL FAILOVER, the old primary replicates Sentinel's messages for some more seconds.
             Object mark = primary.client().call("GET", "mark");
-            importer.await("the replica has caught up", () -> mark.equals(replica.client().call("GET", "mark")));
+            importer.await(
+                    "the replica has caught up",
+                    () -> mark.equals(replica.client().call("GET", "mark")));
             replica.client().call("REPLICAOF", "NO", "ONE");
             primary.client().call("PUBLISH", "hello", "x".repeat(10_000));
             importer.await("the message is in the progress file", () -> Pattern.compile("idleBytes\":\\d{5}")

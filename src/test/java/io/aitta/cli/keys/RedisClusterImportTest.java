@@ -142,8 +142,8 @@ class RedisClusterImportTest extends SingleNodeFixture {
             String owner = idOf(added) + timeout;
             List.of(added, first, second).forEach(node -> succeed(node, "CLUSTER SETSLOT 3300 NODE " + owner));
             callOwner(List.of(added), "RPUSH", "{b}list", "y");
-            importer.await("the slot is loaded", () -> List.of("x", "y")
-                    .equals(table.call("LRANGE", "{b}list", "0", "-1")));
+            importer.await(
+                    "the slot is loaded", () -> List.of("x", "y").equals(table.call("LRANGE", "{b}list", "0", "-1")));
 
             succeed(first, "FLUSHDB");
             if (kind == Current.VALKEY) {

@@ -338,7 +338,8 @@ class RedisExportTest extends SingleNodeFixture {
     }
 
     private String export(String options) {
-        return "export redis://exporter:secret@127.0.0.1:" + server.address().getPort() + (" " + options).stripTrailing();
+        return "export redis://exporter:secret@127.0.0.1:" + server.address().getPort()
+                + (" " + options).stripTrailing();
     }
 
     private void followUntilCopied() {

@@ -222,7 +222,8 @@ class TransferCommandsTest extends SingleNodeFixture {
             table.execute("SADD", "large", i + "x".repeat(50_000)).await();
             table.execute("SADD", "new", i + "y".repeat(50_000)).await();
         }
-        var changeOnce = Suppliers.memoize(() -> table.execute(change.split(" ")).await());
+        var changeOnce =
+                Suppliers.memoize(() -> table.execute(change.split(" ")).await());
         var snapshots = new KeySnapshots(aitta.client(), "default", () -> aitta.client()
                 .admin()
                 .getTopology(GetTopologyRequest.getDefaultInstance()));
@@ -242,9 +243,8 @@ class TransferCommandsTest extends SingleNodeFixture {
 
         new Pump<>(sink, Checkpoint.none(), failure -> false, totals -> {}).run(source);
 
-        var ends = rows.stream()
-                .flatMap(row -> row.elements().stream())
-                .map(element -> element.text(0).substring(element.text(0).length() - 1));
+        var ends = rows.stream().flatMap(row -> row.elements().stream()).map(element -> element.text(0)
+                .substring(element.text(0).length() - 1));
         assertThat(String.join("", ends.toList()))
                 .isEqualTo(Map.of("RENAME", "y".repeat(10), "DEL", "", "SET", "v", "EXPIRE", "x".repeat(10))
                         .get(change.split(" ")[0]));

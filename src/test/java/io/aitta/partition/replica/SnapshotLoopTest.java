@@ -68,7 +68,9 @@ class SnapshotLoopTest {
     void theReplicaCatchesUpAfterOneSnapshot() {
         passUntil("caught up", 20, () -> lagOfReceiver() < 3);
         assertWritesHaveTheirFullRate();
-        assertThat(trace).filteredOn(line -> line.contains("installs a snapshot")).hasSize(1);
+        assertThat(trace)
+                .filteredOn(line -> line.contains("installs a snapshot"))
+                .hasSize(1);
     }
 
     @Test

@@ -144,8 +144,8 @@ class PeerFixturesTest {
         var lines = new ArrayList<String>();
         for (Object message : samples.allOf(PeerMessage.class)) {
             var envelope = new MessageBatch.Envelope(new PartitionId("t", 3, 1), (PeerMessage) message);
-            var batch =
-                    new MessageBatch(new NodeId("n1"), new NodeId("n2"), 1_000, 0, 0, DiskSpace.ENOUGH, List.of(envelope));
+            var batch = new MessageBatch(
+                    new NodeId("n1"), new NodeId("n2"), 1_000, 0, 0, DiskSpace.ENOUGH, List.of(envelope));
             lines.add(RAFT + " " + HEX.formatHex(PeerCodec.encode(batch)));
         }
         lines.add(HEARTBEAT + " " + HEX.formatHex(PeerCodec.encode((Heartbeat) samples.of(Heartbeat.class))));

@@ -102,7 +102,8 @@ class DiskLatencyTest {
             }
 
             for (int i = 0; i < rows; i += 2) {
-                assertThat(rows(engine).getAll(List.of(key(i), key(i + 1)), false)).doesNotContainNull();
+                assertThat(rows(engine).getAll(List.of(key(i), key(i + 1)), false))
+                        .doesNotContainNull();
             }
             assertThat(engine.latency().recordedNanos()).isPositive();
         } finally {

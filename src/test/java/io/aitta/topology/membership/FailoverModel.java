@@ -43,9 +43,7 @@ record FailoverModel(JoinerWorld world, Run run) implements RegionFailover.Envir
     @Override
     public boolean isRunning(NodeId node) {
         Machine machine = world.machines.get(node.value());
-        return machine != null
-                && machine.run != null
-                && (machine.run == run || world.pekko.hasLink(run, machine.run));
+        return machine != null && machine.run != null && (machine.run == run || world.pekko.hasLink(run, machine.run));
     }
 
     @Override

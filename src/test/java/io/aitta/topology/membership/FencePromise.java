@@ -68,7 +68,8 @@ final class FencePromise {
 
     /** Whether a majority of the voters of {@code _meta} has been running without a fence since the process started. */
     private boolean hasKeptRunning(Run run) {
-        var voters = run.machine.topology.partition(PartitionId.META).orElseThrow().voters();
+        var voters =
+                run.machine.topology.partition(PartitionId.META).orElseThrow().voters();
         long running = entitled.stream()
                 .filter(other -> other.endedAt >= run.startedAt)
                 .filter(other -> other.cluster.equals(run.machine.cluster()))

@@ -198,7 +198,8 @@ final class GroupModel {
                 .filter(member -> write(member, PartitionId.META, true))
                 .findFirst();
         primary.ifPresent(found -> world.publish(run, logOf(found, PartitionId.META).content));
-        return primary.filter(found -> found.leads.containsKey(PartitionId.META) && logOf(found, PartitionId.META) != null);
+        return primary.filter(
+                found -> found.leads.containsKey(PartitionId.META) && logOf(found, PartitionId.META) != null);
     }
 
     private boolean change(Run run, List<TopologyCommand> commands) {

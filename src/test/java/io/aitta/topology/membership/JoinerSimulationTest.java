@@ -109,7 +109,8 @@ class JoinerSimulationTest {
         causeFaults();
         // Nodes c, d and e survive, but the failover's message does not reach e.
         var survivors = List.of("c", "d", "e");
-        var successor = world.forcedFrom(survivors.stream().map(world.machines::get).toList());
+        var successor =
+                world.forcedFrom(survivors.stream().map(world.machines::get).toList());
         for (String name : List.of("c", "d")) {
             world.replace(world.machines.get(name), successor);
             world.restart(world.machines.get(name));

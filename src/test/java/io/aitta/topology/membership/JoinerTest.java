@@ -112,7 +112,8 @@ class JoinerTest {
     @Test
     void aNodeStopsWithoutAResponseIfItsReleaseDoesNotSupportTheCluster() {
         start(THREE);
-        var newer = new JoinerGreeting(member("b", "old", 2).announcement(), true, 7404, 99, 99, true, List.of(), false);
+        var newer =
+                new JoinerGreeting(member("b", "old", 2).announcement(), true, 7404, 99, 99, true, List.of(), false);
         assertThat(greeted(newer)).singleElement().asString().contains("Stop", "cluster version 99");
         assertThat(joiner.state()).isEqualTo(State.ABORTED);
         assertThat(runFor(30 * SECOND)).isEmpty();
@@ -164,7 +165,8 @@ class JoinerTest {
     @Test
     void aMemberThatWasRemovedOrHasLeftIsSilent() {
         startAsMember(THREE, "a", "b");
-        var request = new JoinerGreeting(voter("c", "c", 0).announcement(), true, 1, 0, VERSION, true, List.of(), false);
+        var request =
+                new JoinerGreeting(voter("c", "c", 0).announcement(), true, 1, 0, VERSION, true, List.of(), false);
         assertThat(only(Greet.class, greeted(request))).hasSize(1);
 
         isRemoved = true;
@@ -192,7 +194,8 @@ class JoinerTest {
     void aNodeThatIsToForceJoinsNothingAndRestartsIfNoOtherNodeHasData() {
         topology = THREE;
         joiner = TestClusters.joiner("a", THREE, List.of(), true);
-        var empty = new JoinerGreeting(member("b", "old", 2).announcement(), false, 1, 0, VERSION, false, List.of(), false);
+        var empty =
+                new JoinerGreeting(member("b", "old", 2).announcement(), false, 1, 0, VERSION, false, List.of(), false);
         assertThat(only(Join.class, greeted(empty))).isEmpty();
         assertThat(only(Exit.class, runFor(30 * SECOND))).containsExactly(new RestartToForce());
     }
@@ -260,7 +263,10 @@ class JoinerTest {
     void aNodeIsFencedBeforeItJoinsUntilEveryNodeOfTheOtherRegionsResponds() {
         start(withLearnersInWest(THREE, List.of("v", "w")));
         var actions = greeted(member("v", "old", 1));
-        assertThat(actions).filteredOn(action -> !(action instanceof Introduce)).first().isInstanceOf(SetFence.class);
+        assertThat(actions)
+                .filteredOn(action -> !(action instanceof Introduce))
+                .first()
+                .isInstanceOf(SetFence.class);
         assertThat(actions).contains(new Join(addressOf("v")));
         assertThat(only(SetFence.class, actions)).singleElement().asString().contains("has not heard from w.");
 
@@ -287,7 +293,8 @@ class JoinerTest {
     @Test
     void aRunningMajorityOfMetaLiftsTheFenceWhileTheOtherRegionIsDown() {
         start(withLearnersInWest(THREE, List.of("w")));
-        var fenced = new JoinerGreeting(member("c", "old", 2).announcement(), false, 1, 0, VERSION, true, List.of(), true);
+        var fenced =
+                new JoinerGreeting(member("c", "old", 2).announcement(), false, 1, 0, VERSION, true, List.of(), true);
         greeted(member("b", "old", 2));
         assertThat(greeted(fenced)).doesNotContain(LIFT);
         assertThat(greeted(member("c", "old", 2))).contains(LIFT);

@@ -88,7 +88,12 @@ final class JoinerWorld {
             var seeds = List.copyOf(machines.keySet());
             joiner = TestClusters.joiner(machine.name, machine.topology, seeds, start == Start.FORCING, !isOverridden);
             calls = new IncomingCalls(
-                    machine.id, Identity.ADDRESS_AND_ID, cluster, () -> machine.topology, () -> members.size(), () -> now);
+                    machine.id,
+                    Identity.ADDRESS_AND_ID,
+                    cluster,
+                    () -> machine.topology,
+                    () -> members.size(),
+                    () -> now);
         }
 
         boolean isAlive() {
@@ -109,7 +114,8 @@ final class JoinerWorld {
                             PekkoModel.nodesOf(members),
                             addressOf(members.get(0).machine.name));
             boolean hasLeft = isRemoved || machine.successor != null;
-            return new Situation(now - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
+            return new Situation(
+                    now - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
         }
 
         private static Set<String> addresses(List<Run> runs) {
@@ -147,7 +153,8 @@ final class JoinerWorld {
     JoinerWorld(Random random, List<Machine> all, JoinerBug bug) {
         this.random = random;
         this.bug = bug;
-        var table = CreateTableRequest.newBuilder().setName("t").setPartitions(3).build();
+        var table =
+                CreateTableRequest.newBuilder().setName("t").setPartitions(3).build();
         var meta = all.stream().limit(3).map(machine -> machine.id).toList();
         var nodes = all.stream().map(Machine::info).toList();
         var topology = Topologies.after(Topology.EMPTY, new BootstrapCluster(FIRST_CLUSTER, nodes, meta, 3, table, 3));

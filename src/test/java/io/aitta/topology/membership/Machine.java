@@ -36,7 +36,8 @@ final class Machine {
         }
 
         boolean isAheadOf(Log other) {
-            return lastTerm.isNewerThan(other.lastTerm) || lastTerm.equals(other.lastTerm) && lastIndex > other.lastIndex;
+            return lastTerm.isNewerThan(other.lastTerm)
+                    || lastTerm.equals(other.lastTerm) && lastIndex > other.lastIndex;
         }
     }
 

@@ -45,7 +45,8 @@ record PekkoModel(JoinerWorld world) {
     /** What Pekko, {@code Downing} and {@code FaultHandler} do on one member. */
     void step(Run run) {
         var reached = reachedBy(run);
-        var lost = run.members.stream().filter(other -> !reached.contains(other)).toList();
+        var lost =
+                run.members.stream().filter(other -> !reached.contains(other)).toList();
         run.lostSince.keySet().retainAll(lost);
         lost.forEach(other -> run.lostSince.putIfAbsent(other, world.now()));
         if (lost.stream().allMatch(other -> other.isSuperseded || isDowned(other, run, reached))) {
@@ -75,7 +76,8 @@ record PekkoModel(JoinerWorld world) {
         var here = new HashSet<>(nodesOf(reached));
         world.runs().stream().filter(other -> hasLink(run, other)).forEach(other -> here.add(other.machine.id));
         var full = nodesOf(run.members.stream().filter(member -> member.isUp).toList());
-        var sign = !world.areLinked(run.machine, lost.machine) ? Sign.SILENT : lost.isAlive() ? Sign.ALIVE : Sign.EXITED;
+        var sign =
+                !world.areLinked(run.machine, lost.machine) ? Sign.SILENT : lost.isAlive() ? Sign.ALIVE : Sign.EXITED;
         boolean isBlocking = reached.stream().anyMatch(member -> !member.isUp) || !reached.contains(run.members.get(0));
         long millis = (world.now() - run.lostSince.get(lost)) / MILLI;
         return run.isUp

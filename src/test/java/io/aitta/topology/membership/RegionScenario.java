@@ -87,7 +87,8 @@ final class RegionScenario {
             await(30, () -> admin(AdminRequests.moveToRegion(anyOf(List.of(region, region, "east")))));
             world.runFor(random.nextInt(20_000) * MILLI);
         }
-        var survivors = machines.stream().filter(machine -> isIn(region, machine)).toList();
+        var survivors =
+                machines.stream().filter(machine -> isIn(region, machine)).toList();
         var others = machines.stream().filter(machine -> !isIn(region, machine)).toList();
         loseAllBut(survivors, others);
         Takeover takeover = takeOver(region, survivors);
@@ -112,7 +113,9 @@ final class RegionScenario {
     }
 
     private void require(Message command) {
-        assertThat(await(60, () -> admin(command))).as("%s: %s", command, machines).isTrue();
+        assertThat(await(60, () -> admin(command)))
+                .as("%s: %s", command, machines)
+                .isTrue();
     }
 
     private static boolean isPlaced(Topology topology, String ofVoters, String ofLearners) {
@@ -131,7 +134,9 @@ final class RegionScenario {
         switch (random.nextInt(isHostile ? 14 : 8)) {
             case 0 -> world.kill(machine);
             case 1 -> world.restart(machine);
-            case 2 -> world.cut(machines.stream().filter(any -> random.nextInt(3) == 0).toList());
+            case 2 ->
+                world.cut(
+                        machines.stream().filter(any -> random.nextInt(3) == 0).toList());
             case 3 -> world.cut(List.of());
             case 4, 5 -> admin(AdminRequests.moveToRegion(anyOf(List.of("east", "west"))));
             case 8 -> world.wipe(machine);
@@ -192,7 +197,8 @@ final class RegionScenario {
                 .orElseThrow();
         var partitions = last.partitionsOf("t").stream().map(PartitionInfo::id).toList();
         boolean hasEverything = partitions.stream().allMatch(id -> cluster.stream()
-                .anyMatch(machine -> machine.isListedIn(last) && machine.ends(false).containsKey(id)));
+                .anyMatch(machine ->
+                        machine.isListedIn(last) && machine.ends(false).containsKey(id)));
         List<Run> before = cluster.stream().map(machine -> machine.run).toList();
 
         world.trace("the failover to %s at %s", region, asked);

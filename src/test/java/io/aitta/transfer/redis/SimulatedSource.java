@@ -373,7 +373,9 @@ final class SimulatedSource {
         @Override
         public int read() throws IOException {
             if (position == bytes.length()) {
-                assertThat(isCut).as("the import waits for bytes that are not on their way").isTrue();
+                assertThat(isCut)
+                        .as("the import waits for bytes that are not on their way")
+                        .isTrue();
                 throw new EOFException("Redis has closed the connection");
             }
             return bytes.charAt(position++);

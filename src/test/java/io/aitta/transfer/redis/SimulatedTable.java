@@ -90,7 +90,8 @@ final class SimulatedTable {
 
     boolean isFollowing() {
         return partitions.values().stream()
-                .anyMatch(partition -> !partition.state.applied.getFollowing().getRun().isEmpty());
+                .anyMatch(partition ->
+                        !partition.state.applied.getFollowing().getRun().isEmpty());
     }
 
     /** The keys that have not expired. */

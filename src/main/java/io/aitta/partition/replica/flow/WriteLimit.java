@@ -52,7 +52,8 @@ public final class WriteLimit {
         }
         synchronized (this) {
             if (applies(nowNanos)) {
-                long delay = Math.max(-BURST_NANOS, nextBatchAtNanos - nowNanos) + (long) (bytes * 1e9 / bytesPerSecond);
+                long delay =
+                        Math.max(-BURST_NANOS, nextBatchAtNanos - nowNanos) + (long) (bytes * 1e9 / bytesPerSecond);
                 nextBatchAtNanos = nowNanos + Math.min(MAX_GAP_NANOS, delay);
             }
         }

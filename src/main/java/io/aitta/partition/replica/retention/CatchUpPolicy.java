@@ -105,7 +105,8 @@ final class CatchUpPolicy {
      * @param demand the rate of the partition's writes while they were not slowed down
      * @param transferBytes the expected size of a whole snapshot transfer
      */
-    record Decision(Receiver receiver, State state, long writeLimit, long demand, long receiveRate, long transferBytes) {
+    record Decision(
+            Receiver receiver, State state, long writeLimit, long demand, long receiveRate, long transferBytes) {
         /** Whether retention must keep the entries after {@link Receiver#neededAfter}. */
         boolean isPinned() {
             return state == State.ON_TRACK || state == State.SLOWING_WRITES;

@@ -148,7 +148,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             this.replica = replica;
             this.totalBytes = replica.store().snapshotBytes();
             this.snapshot = replica.store().transferView();
-            this.historyBytes = replica.historyBytesOfSnapshot(snapshot.applyState().getAppliedIndex(), totalBytes);
+            this.historyBytes =
+                    replica.historyBytesOfSnapshot(snapshot.applyState().getAppliedIndex(), totalBytes);
         }
 
         void report(boolean isComplete) {

@@ -143,7 +143,9 @@ class ColdReadsTest extends LiveGroup {
 
         assertThat(await(send(1, Commands.write("del", "k7"))).getRedis().getInteger())
                 .isOne();
-        assertThat(coldReads.loads()).as("at most one for each deferral of its lane").isBetween(1L, 2L);
+        assertThat(coldReads.loads())
+                .as("at most one for each deferral of its lane")
+                .isBetween(1L, 2L);
     }
 
     @Test

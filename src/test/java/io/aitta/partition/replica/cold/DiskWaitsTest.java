@@ -134,7 +134,8 @@ class DiskWaitsTest extends LiveGroup {
         lines.add("zadd z " + repeated(300, i -> i + " e" + i));
         lines.addAll(ON_LARGE_VALUES.lines().toList());
 
-        var untested = DataCommands.all().stream().map(DataCommand::name).collect(Collectors.toCollection(TreeSet::new));
+        var untested =
+                DataCommands.all().stream().map(DataCommand::name).collect(Collectors.toCollection(TreeSet::new));
         var problems = new ArrayList<String>();
         for (String line : String.join("; ", lines).split("; ")) {
             var command = parse(line);
@@ -223,8 +224,9 @@ class DiskWaitsTest extends LiveGroup {
                 + "for _, id in ipairs(ids) do redis.call('incr', id) end return #ids";
         var writes = List.of(
                 write(Commands.request(Commands.script(source))),
-                write(Commands.multi(
-                        Stream.of(keys.split(" ")).map(key -> parse("incr " + key)).toList())),
+                write(Commands.multi(Stream.of(keys.split(" "))
+                        .map(key -> parse("incr " + key))
+                        .toList())),
                 Operations.encode(transaction, null),
                 write(Commands.request(parse("del " + keys))));
 

@@ -90,7 +90,9 @@ final class CatchUpWorld {
                     transferRate,
                     catchUpRate,
                     snapshots,
-                    lastComplaint == null ? "" : CatchUps.reportOf(lastComplaint).toString().replace('\n', ' '));
+                    lastComplaint == null
+                            ? ""
+                            : CatchUps.reportOf(lastComplaint).toString().replace('\n', ' '));
         }
 
         @Override
@@ -175,7 +177,8 @@ final class CatchUpWorld {
 
         private CatchUpPolicy.Receiver receiver() {
             var snapshot = new OutgoingSnapshot(snapshots, index, (long) (size * estimateFactor), sent, sent == size);
-            return new CatchUpPolicy.Receiver(id, isLearner && bug != Bug.SLOW_LEARNER_IS_AWAITED, snapshot, match, this);
+            return new CatchUpPolicy.Receiver(
+                    id, isLearner && bug != Bug.SLOW_LEARNER_IS_AWAITED, snapshot, match, this);
         }
 
         private void obey(Decision decision) {
@@ -260,7 +263,8 @@ final class CatchUpWorld {
             var partition = add(demand, (long) (rate * duration), rate);
             partition.isLearner = random.nextInt(3) == 0;
             // The link limits a learner in both phases. A voter may be slower at entries than at rows, or faster.
-            partition.catchUpRate = partition.isLearner || rate < demand ? rate : Math.max(demand / 2, rate * between(0.5, 2));
+            partition.catchUpRate =
+                    partition.isLearner || rate < demand ? rate : Math.max(demand / 2, rate * between(0.5, 2));
             partition.estimateFactor = between(0.3, 3);
             partition.trouble = random.nextInt(3) > 0 ? Trouble.NONE : Trouble.values()[1 + random.nextInt(3)];
             partition.troubleAt = duration * between(0.1, 1.2);
@@ -308,7 +312,8 @@ final class CatchUpWorld {
     /** Removes the entries that no receiver needs, and then those that are not pinned, from the largest binlog first. */
     private void trim() {
         partitions.forEach(each -> each.kept = Math.max(each.kept, each.neededAfter()));
-        long excess = partitions.stream().mapToLong(each -> each.last - each.kept).sum() - budget;
+        long excess =
+                partitions.stream().mapToLong(each -> each.last - each.kept).sum() - budget;
         for (var each : partitions.stream()
                 .sorted(Comparator.comparingLong(each -> each.kept - each.last))
                 .toList()) {

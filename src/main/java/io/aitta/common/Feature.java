@@ -9,8 +9,10 @@ import java.util.Arrays;
  * it. Until then, old and new releases run together and can replace each other. CONTRIBUTING.md has the recipe.
  */
 public enum Feature {
-    /** Everything in release 0.2.0, which is always enabled. The next feature gets version 3. */
-    BASE(2);
+    /** Everything in release 0.2.0, which is always enabled. */
+    BASE(2),
+    /** A position of a backup or an export has a fingerprint. A client sends the position back, to any node. */
+    POSITION_FINGERPRINTS(3);
 
     private final int version;
 

@@ -6,8 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.ReleaseFixtures;
 import io.aitta.backup.BackupRepository;
+import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.cli.Shell;
 import io.aitta.cli.keys.EveryType;
+import io.aitta.common.Fingerprint;
 import io.aitta.config.Directories;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.security.Tokens;
@@ -168,6 +170,13 @@ class DataFixturesTest {
             run(dir, node, "backup create " + backup);
             run(dir, node, "-t ordered set added afterwards");
             run(dir, node, "backup create " + backup);
+
+            assertThat(fingerprintsInNewBackup(node, "before"))
+                    .as("a node of 0.2.0 would reject a position with a fingerprint")
+                    .containsOnly(Fingerprint.UNKNOWN);
+            run(dir, node, "upgrade finalize --yes");
+            run(dir, node, "-t ordered set added afterwards");
+            assertThat(fingerprintsInNewBackup(node, "after")).isNotEmpty().doesNotContain(Fingerprint.UNKNOWN);
         }
         try (var repository = BackupRepository.in(backup)) {
             assertThat(repository.catalog().backups()).hasSize(4).last().matches(last -> !last.holdsAllData());
@@ -176,6 +185,15 @@ class DataFixturesTest {
             run(dir, node, "restore " + backup);
             hasTheDataOf(release, node);
             assertThat(run(dir, node, "-t ordered get added")).contains("afterwards");
+        }
+    }
+
+    private List<Long> fingerprintsInNewBackup(AittaNode node, String name) throws IOException {
+        run(dir, node, "-t ordered backup create " + dir.resolve(name));
+        try (var repository = BackupRepository.in(dir.resolve(name))) {
+            return repository.catalog().manifests().get(0).tables().get(0).files().stream()
+                    .map(PartitionFile::fingerprint)
+                    .toList();
         }
     }
 

@@ -118,6 +118,7 @@ class AdminRoutesTest {
             case INT -> 7;
             case LONG -> 9L;
             case BOOLEAN -> true;
+            case ENUM -> field.getEnumType().getValues().get(1);
             default -> throw new AssertionError(field + " needs an example here");
         };
     }

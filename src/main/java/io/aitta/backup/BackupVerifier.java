@@ -56,6 +56,8 @@ public final class BackupVerifier {
      * @throws IOException if the storage cannot be read
      */
     public Report run() throws IOException {
+        // A retention deletes a backup before its log. So in this order, a concurrent one does not look like a loss.
+        long firstBatch = repository.log().list().first();
         var catalog = repository.catalog();
         var manifests = catalog.manifests();
         catalog.unreadable().values().forEach(corrupt -> problems.add(corrupt.getMessage()));
@@ -72,7 +74,7 @@ public final class BackupVerifier {
         }
         verifyBases(catalog);
         verifyLog(catalog);
-        verifyEndOfLog(catalog);
+        verifyEndsOfLog(catalog, firstBatch);
         return new Report(
                 catalog.backups().size(),
                 files,
@@ -158,17 +160,22 @@ public final class BackupVerifier {
     }
 
     /** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
-    private void verifyEndOfLog(Catalog catalog) throws IOException {
+    private void verifyEndsOfLog(Catalog catalog, long firstBatch) throws IOException {
         var log = repository.log();
         var listing = log.list();
-        var newest = catalog.manifests().stream().reduce((older, newer) -> newer);
-        var span = newest.flatMap(Manifest::log);
-        if (span.isPresent()
-                && (span.get().end().batch() > listing.last()
-                        || span.get().start().group() < listing.first())) {
-            problems.add("the log has lost batches from " + span.get().start().group() + " on, which backup "
-                    + newest.get().number() + " has seen");
-        } else if (problems.isEmpty() && base.isPresent()) {
+        for (Manifest backup : catalog.manifests()) {
+            // The retention keeps the log only for the backups of the log's scope.
+            boolean needsLog = base.isPresent() && base.get().scope().equals(backup.scope());
+            var span = backup.log().orElse(null);
+            if (span == null) {
+                continue;
+            }
+            if (span.end().batch() > listing.last() || needsLog && span.start().group() < firstBatch) {
+                problems.add("the log has lost batches from " + span.start().group() + " on, which backup "
+                        + backup.number() + " has seen");
+            }
+        }
+        if (problems.isEmpty() && base.isPresent()) {
             log.head(listing)
                     .filter(head -> RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)
                             .awaitsFullBackup())

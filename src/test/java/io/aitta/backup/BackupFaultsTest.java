@@ -344,10 +344,24 @@ class BackupFaultsTest {
         follow();
         world.storage.files.subMap("log/", "log0").clear();
         assertThat(world.verify()).singleElement().asString().contains("the log has lost batches");
-        assertThat(world.restore("").warnings()).singleElement().asString().contains("is missing");
+        assertThat(restored(advice("", "the log is missing").get(0))).isEqualTo(world.node.content());
         var now = write("new", 3);
         shipAndMaintain();
         assertThat(restored("")).isEqualTo(now);
+    }
+
+    @Test
+    void verifyFindsThatTheLogOfAnOlderFullBackupIsLost() throws IOException {
+        follow();
+        write("new", 3);
+        shipAndMaintain();
+        world.backUp(false, false);
+        world.backUp(true, false);
+        assertThat(world.verify()).isEmpty();
+        world.storage.files.remove(world.storage.files.higherKey("log/merged"));
+
+        assertThatThrownBy(() -> world.restore("2")).hasMessageContaining("is missing");
+        assertThat(world.verify()).singleElement().asString().contains("which backup 1 has seen");
     }
 
     @Test

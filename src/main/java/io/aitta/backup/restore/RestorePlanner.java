@@ -137,8 +137,9 @@ final class RestorePlanner implements Closeable {
         }
         Plan plan = numbered(catalog.newest(), checkEarly);
         if (plan.backup().log().isPresent()) {
-            warnings.accept("the log is missing, and with it all changes after backup "
-                    + plan.backup().number());
+            int number = plan.backup().number();
+            throw new BackupException.Corrupt("the log is missing, and with it all changes after backup " + number
+                    + "; --until " + number + " restores that backup alone");
         }
         return plan;
     }

@@ -6,7 +6,11 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.config.LimitSettings;
 import io.aitta.health.ClusterHealth.NodeState;
-import io.aitta.orchestrator.FailoverCalls;
+import io.aitta.orchestrator.FailoverAgent.Holdings;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.NodeInfo;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.RegionFailover;
@@ -64,13 +68,44 @@ public final class FakeAdmin {
                         epoch -> CompletableFuture.completedFuture(new HistoryReply.Found<>(Topology.EMPTY)),
                         (after, to) -> CompletableFuture.completedFuture(new HistoryReply.Found<>(List.of())),
                         () -> CompletableFuture.completedFuture(OrchestratorReply.Status.UNKNOWN),
-                        new RegionFailover(
-                                view::current,
-                                new FailoverCalls(
-                                        new NodeRpcClient(new NodeId("n001"), nodes, null),
-                                        nodes::isConnected,
-                                        () -> true,
-                                        Set.of()))::run);
+                        new RegionFailover(view::current, new NobodyResponds())::run);
+    }
+
+    private static final class NobodyResponds implements RegionFailover.Environment {
+        @Override
+        public boolean isRunning(NodeId node) {
+            return false;
+        }
+
+        @Override
+        public boolean mayContact(String clusterEndpoint) {
+            return true;
+        }
+
+        @Override
+        public CompletionStage<Optional<Holdings>> holdingsOf(NodeInfo node, Epoch known) {
+            return CompletableFuture.completedFuture(Optional.empty());
+        }
+
+        @Override
+        public CompletionStage<Optional<String>> adopt(NodeInfo node, Topology successor) {
+            throw new AssertionError("a failover without survivors must be rejected");
+        }
+
+        @Override
+        public long uptimeMillis() {
+            return Long.MAX_VALUE;
+        }
+
+        @Override
+        public long nowMillis() {
+            return 1;
+        }
+
+        @Override
+        public String newClusterId() {
+            return "new";
+        }
     }
 
     /** Makes the target the primary at once, as if the transfer had succeeded. */

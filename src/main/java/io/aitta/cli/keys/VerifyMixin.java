@@ -8,6 +8,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.text.Json;
 import io.aitta.transfer.redis.Comparison;
+import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
 import io.aitta.transfer.redis.TransferFailure;
 import java.io.IOException;
@@ -127,10 +128,11 @@ final class VerifyMixin {
         var found = new Comparison.Result(0, 0, 0);
         for (int database : databases) {
             String name = tables.apply(database);
+            // A comparison may run for hours, so a pause of the node must not end it.
             var table = command()
                     .client()
                     .table(name)
-                    .withDeadline(command().settings().timeout());
+                    .withDeadline(command().timeoutOption().orElse(LiveImport.TIMEOUT));
             found = found.plus(Comparison.run(table, address, database, listener(name, found.keys(), progress)));
         }
         return found;

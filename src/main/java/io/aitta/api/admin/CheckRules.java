@@ -184,6 +184,7 @@ final class CheckRules {
     private List<CheckFinding> run(boolean withAdvice) {
         var minority = MinorityView.of(cluster.topology(), cluster::isReached);
         minority.ifPresentOrElse(this::minority, this::settled);
+        cluster.vitals().forEach(this::fence);
         eachDisk(this::fullDisk);
         cluster.reports().nodes().forEach(this::secondCluster);
         cluster.vitals().forEach(vitals -> certificates(vitals, withAdvice));
@@ -362,6 +363,21 @@ final class CheckRules {
                 && disk.getFreeBytes()
                         < Math.max((double) (disk.getReserveBytes() + margin), LOW_DISK * disk.getTotalBytes())) {
             about(CHECK_VERDICT_DEGRADED, CHECK_KIND_DISK, node, left(disk));
+        }
+    }
+
+    /** Without this finding, fenced voters look like a lost quorum, and an operator might force a recovery. */
+    private void fence(NodeVitals vitals) {
+        var node = new NodeId(vitals.getNode());
+        if (vitals.getFenced()
+                && cluster.topology().partitions().stream()
+                        .anyMatch(partition -> partition.voters().contains(node))) {
+            about(
+                    CHECK_VERDICT_CRITICAL,
+                    CHECK_KIND_NODE,
+                    vitals.getNode(),
+                    "is fenced: it has restarted, and cannot rule out a failover. Its /ready names the nodes that it"
+                            + " waits for; see docs/SECOND-SITE.md");
         }
     }
 

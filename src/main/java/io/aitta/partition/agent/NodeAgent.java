@@ -306,6 +306,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setRelease(Release.CURRENT.name())
                 .setHeapLiveBytes(node.metrics().liveHeap().bytes())
                 .setHeapMaxBytes(HeapShare.heapBytes())
+                .setFenced(replicas.isFenced())
                 .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());
         node.disks().get().forEach(disk -> vitals.addDisksBuilder()

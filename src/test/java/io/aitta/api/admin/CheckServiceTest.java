@@ -565,6 +565,16 @@ class CheckServiceTest {
     }
 
     @Test
+    void aFencedVoterIsReported() {
+        nodes.report(new NodeId("n003"), report -> report.getVitalsBuilder().setFenced(true));
+        finds(
+                CheckVerdict.CHECK_VERDICT_CRITICAL,
+                CheckKind.CHECK_KIND_NODE,
+                "node n003 is fenced: it has restarted, and cannot rule out a failover. Its /ready names the nodes that it"
+                        + " waits for; see docs/SECOND-SITE.md");
+    }
+
+    @Test
     void aDiskThatFillsUpIsReported() {
         vitals("n003", 12, 0, 4 * GIB);
         finds(

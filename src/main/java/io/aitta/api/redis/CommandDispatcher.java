@@ -117,19 +117,13 @@ public final class CommandDispatcher {
     boolean isExclusive(Request request) {
         return request.client.isInTransaction() && !isSelect(request)
                 ? request.command.name().equals("exec") && request.client.hasQueuedOptions()
-                : request.command.exclusive() || isClientKill(request);
+                : request.command.exclusive() || request.isClientSubcommand("KILL");
     }
 
     /**
      * CLIENT KILL is exclusive because its audit entry is written only after all nodes have responded. An AUTH or RESET
      * in the meantime would change the caller that the entry names.
      */
-    private static boolean isClientKill(Request request) {
-        return request.command.name().equals("client")
-                && request.size() > 1
-                && request.word(1).equals("KILL");
-    }
-
     private static boolean isSelect(Request request) {
         return request.command.name().equals("select");
     }

@@ -74,6 +74,11 @@ public final class Request extends Arguments {
         this.byteCount = count;
     }
 
+    /** Whether this is the command CLIENT with the given subcommand, which must be in upper case. */
+    boolean isClientSubcommand(String subcommand) {
+        return command.name().equals("client") && size() > 1 && word(1).equals(subcommand);
+    }
+
     public boolean isQueued() {
         return isQueued;
     }

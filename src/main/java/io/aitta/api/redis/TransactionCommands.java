@@ -165,7 +165,8 @@ public final class TransactionCommands {
 
     /**
      * Combines the queued commands into one operation, and splits its result into their replies. Commands without keys
-     * run after the operation has committed, so that a transaction that is aborted or fails has no effect at all.
+     * run after the operation has committed, so that a transaction that is aborted or fails does not run them. Only
+     * SCRIPT LOAD stores its script when it is queued.
      */
     private static final class Transaction {
         /** The reply or the steps of each queued command. */
@@ -288,15 +289,11 @@ public final class TransactionCommands {
             return command.command.keys() == Keys.NONE
                     && !command.command.publishes()
                     && !command.command.usesScripts()
-                    && !isClient(command, "CACHING");
-        }
-
-        private static boolean isClient(Request command, String subcommand) {
-            return command.command.name().equals("client") && command.word(1).equals(subcommand);
+                    && !command.isClientSubcommand("CACHING");
         }
 
         private Plan afterCommit(Request command) {
-            changesTracking |= isClient(command, "TRACKING");
+            changesTracking |= command.isClientSubcommand("TRACKING");
             var handler = command.command.handler();
             if (CHOOSE_TABLE_OR_CALLER.contains(command.command.name())) {
                 handler.plan(command);

@@ -5,7 +5,6 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.scripts.ScriptRegistry;
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -48,29 +47,14 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         var id = table.id(request.getPartition());
         checkCursor(request);
         checkKey(request);
-        Source<BackupRecord, NotUsed> records = Source.unfoldResourceAsync(
+        return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(
-                        new PartitionReader(partitions, id, request, call.remainingNanos())),
+                        new PartitionReader(partitions, id, request, table.clusterVersion(), call.remainingNanos())),
                 PartitionReader::next,
                 reading -> {
                     reading.close();
                     return CompletableFuture.completedFuture(Done.getInstance());
                 });
-        return Feature.POSITION_FINGERPRINTS.isEnabledAt(table.clusterVersion())
-                ? records
-                : records.map(BackupService::withoutFingerprints);
-    }
-
-    /** A node of release 0.2.0 would reject the client's next request if its position had a fingerprint. */
-    private static BackupRecord withoutFingerprints(BackupRecord record) {
-        if (!record.hasEnd()) {
-            return record;
-        }
-        var end = record.getEnd().toBuilder().clearLastFingerprint();
-        if (end.hasPosition()) {
-            end.getPositionBuilder().clearFingerprint();
-        }
-        return record.toBuilder().setEnd(end).build();
     }
 
     private static void checkCursor(ReadPartitionRequest request) {

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.common.Feature;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -52,6 +53,9 @@ final class PartitionReader {
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
     private final Selection selection;
+    /** A node of release 0.2.0 would reject the client's next request if its position had a fingerprint. */
+    private final boolean sendsFingerprints;
+
     private final boolean isOfOneKey;
     private final WatchEvents.Form form;
     private final long recordNanos;
@@ -91,7 +95,12 @@ final class PartitionReader {
     private boolean closed;
 
     /** @param recordNanos how long one record may take to be read */
-    PartitionReader(PartitionAccess partitions, PartitionId partition, ReadPartitionRequest request, long recordNanos) {
+    PartitionReader(
+            PartitionAccess partitions,
+            PartitionId partition,
+            ReadPartitionRequest request,
+            int clusterVersion,
+            long recordNanos) {
         this.partitions = partitions;
         this.partition = partition;
         this.earlier = request.hasAfter() ? Optional.of(request.getAfter()) : Optional.empty();
@@ -99,6 +108,7 @@ final class PartitionReader {
         this.selection = key.isEmpty()
                 ? Selection.of(KeySpan.ALL)
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
+        this.sendsFingerprints = Feature.POSITION_FINGERPRINTS.isEnabledAt(clusterVersion);
         this.isOfOneKey = !key.isEmpty();
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
@@ -252,6 +262,9 @@ final class PartitionReader {
 
     /** The fingerprint at the index up to which changes were sent. */
     private CompletionStage<Long> fingerprintOfSent() {
+        if (!sendsFingerprints) {
+            return CompletableFuture.completedFuture(Fingerprint.UNKNOWN);
+        }
         if (newestSent != null) {
             boolean isInWindow = index - newestSent.index() < Fingerprint.WINDOW;
             return CompletableFuture.completedFuture(isInWindow ? fingerprintOf(newestSent) : Fingerprint.NO_CHANGE);
@@ -345,7 +358,7 @@ final class PartitionReader {
         whole = true;
         setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
         begin(0);
-        return isOfOneKey
+        return isOfOneKey || !sendsFingerprints
                 ? CompletableFuture.completedFuture(null)
                 : fingerprintAt(page.index())
                         .thenAccept(found -> position =

@@ -320,6 +320,9 @@ class BackupServiceTest {
         change(1, 5);
         var full = read(Optional.empty());
         assertThat(full.get(full.size() - 1).getEnd().getPosition()).isEqualTo(position(7, 2));
+        var changes = read(Optional.of(position(4, 2)));
+        assertThat(changes.get(0).getBegin().getWhole()).isFalse();
+        assertThat(changes.get(changes.size() - 1).getEnd().getPosition()).isEqualTo(position(7, 2));
     }
 
     @Test

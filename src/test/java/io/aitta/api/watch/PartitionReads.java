@@ -1,6 +1,7 @@
 package io.aitta.api.watch;
 
 import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -13,7 +14,7 @@ public final class PartitionReads {
 
     /** @param partitions must respond at once */
     public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
-        var reader = new PartitionReader(partitions, id, request, 0);
+        var reader = new PartitionReader(partitions, id, request, Release.CURRENT.maxVersion(), 0);
         var records = new ArrayList<BackupRecord>();
         do {
             records.add(reader.next().toCompletableFuture().join().orElseThrow());

@@ -1,12 +1,12 @@
 package io.aitta.backup;
 
-import com.google.common.hash.Hasher;
-import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.transfer.ItemHash;
+import java.util.List;
 
 /**
  * The digest of a partition's stored rows: keys, types, values, expiry times, and all rows of collections, including
@@ -41,7 +41,7 @@ public final class RowDigest {
     }
 
     private static long ofKey(Event event, ValueType type, ByteString metadata) {
-        return hasher(event.getKey(), metadata)
+        return ItemHash.start(List.of(event.getKey(), metadata))
                 .putInt(type.getNumber())
                 .putLong(event.getExpiresAtMillis())
                 .hash()
@@ -59,15 +59,8 @@ public final class RowDigest {
         if (mayBeChunk && length == 0) {
             return 0;
         }
-        return hasher(key, name, value.substring(0, length)).hash().asLong();
-    }
-
-    /** Starts a hash with these parts, each after its length. */
-    public static Hasher hasher(ByteString... parts) {
-        var hasher = Hashing.murmur3_128().newHasher().putInt(parts.length);
-        for (ByteString part : parts) {
-            hasher.putInt(part.size()).putBytes(part.asReadOnlyByteBuffer());
-        }
-        return hasher;
+        return ItemHash.start(List.of(key, name, value.substring(0, length)))
+                .hash()
+                .asLong();
     }
 }

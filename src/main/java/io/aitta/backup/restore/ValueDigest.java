@@ -1,10 +1,10 @@
 package io.aitta.backup.restore;
 
-import com.google.protobuf.ByteString;
 import io.aitta.backup.RowDigest;
 import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.transfer.ItemHash;
 import io.aitta.transfer.Row;
 import java.util.NavigableMap;
 import java.util.OptionalLong;
@@ -60,7 +60,7 @@ final class ValueDigest {
             if (row.type() == ValueType.VALUE_TYPE_STREAM && element.equals(StreamElements.NO_IDEMPOTENCY)) {
                 continue;
             }
-            long hash = RowDigest.hasher(element.items().toArray(ByteString[]::new))
+            long hash = ItemHash.start(element.items())
                     .putBytes(row.key().asReadOnlyByteBuffer())
                     .putInt(row.type().getNumber())
                     .putLong(keyMillis)

@@ -78,8 +78,8 @@ final class ComparedRedis implements AutoCloseable {
         return missing;
     }
 
-    List<Fingerprint> read(List<ByteString> keys, long horizonMillis) {
-        var found = new HashMap<ByteString, Fingerprint>();
+    List<KeySummary> read(List<ByteString> keys, long horizonMillis) {
+        var found = new HashMap<ByteString, KeySummary>();
         byOwner(keys).forEach((primary, names) -> {
             var expiryTimes = expiryTimes(primary, names, horizonMillis);
             var prefetched = primary.prefetch(names);
@@ -90,13 +90,13 @@ final class ComparedRedis implements AutoCloseable {
         return keys.stream().map(found::get).toList();
     }
 
-    private static Fingerprint read(RedisSource primary, RedisSource.Key key, long expiryTime, long horizonMillis) {
-        var value = new Fingerprint.Builder(horizonMillis);
+    private static KeySummary read(RedisSource primary, RedisSource.Key key, long expiryTime, long horizonMillis) {
+        var value = new KeySummary.Builder(horizonMillis);
         try {
             primary.read(key, false, row -> row.elements().forEach(element -> value.add(row.type(), element)));
             return value.build(expiryTime);
         } catch (JedisDataException e) {
-            return new Fingerprint.Unreadable(Exceptions.messageOf(e));
+            return new KeySummary.Unreadable(Exceptions.messageOf(e));
         }
     }
 
@@ -111,7 +111,7 @@ final class ComparedRedis implements AutoCloseable {
         }
         long untilHorizon = horizonMillis - System.currentTimeMillis();
         return primary.numbers("PTTL", names).stream()
-                .map(millis -> millis < 0 ? millis : millis <= untilHorizon ? 0 : Fingerprint.Value.SOME_TIME)
+                .map(millis -> millis < 0 ? millis : millis <= untilHorizon ? 0 : KeySummary.Value.SOME_TIME)
                 .toList();
     }
 

@@ -43,17 +43,17 @@ record ComparedTable(AittaTable table) {
         } while (!cursor.isEmpty());
     }
 
-    List<Fingerprint> read(List<ByteString> keys, long horizonMillis) {
-        var fingerprints = new ArrayList<Fingerprint>();
+    List<KeySummary> read(List<ByteString> keys, long horizonMillis) {
+        var summaries = new ArrayList<KeySummary>();
         for (var some : Lists.partition(keys, KEYS_AT_ONCE)) {
             var strings = strings(some);
-            var started = new ArrayList<Supplier<Fingerprint>>();
+            var started = new ArrayList<Supplier<KeySummary>>();
             for (int i = 0; i < some.size(); i++) {
-                started.add(start(some.get(i), strings.get(i), new Fingerprint.Builder(horizonMillis)));
+                started.add(start(some.get(i), strings.get(i), new KeySummary.Builder(horizonMillis)));
             }
-            started.forEach(rest -> fingerprints.add(finish(rest)));
+            started.forEach(rest -> summaries.add(finish(rest)));
         }
-        return fingerprints;
+        return summaries;
     }
 
     private List<ReadOutcome> strings(List<ByteString> keys) {
@@ -71,11 +71,11 @@ record ComparedTable(AittaTable table) {
     }
 
     /** Sends the requests that a key still needs, and returns a function that waits for them. */
-    private Supplier<Fingerprint> start(ByteString key, ReadOutcome string, Fingerprint.Builder value) {
+    private Supplier<KeySummary> start(ByteString key, ReadOutcome string, KeySummary.Builder value) {
         if (string instanceof ReadOutcome.Missing
                 || string instanceof ReadOutcome.Failed failed
                         && IMPOSSIBLE_KEY.contains(failed.error().reason())) {
-            return Fingerprint.Missing::new;
+            return KeySummary.Missing::new;
         } else if (string instanceof ReadOutcome.Found found) {
             value.add(ValueType.VALUE_TYPE_STRING, Element.of(found.value().bytes()));
             if (found.value().timeToLive().isEmpty()) {
@@ -92,7 +92,7 @@ record ComparedTable(AittaTable table) {
         };
     }
 
-    private void readValue(ByteString key, ValueType type, Fingerprint.Builder value) {
+    private void readValue(ByteString key, ValueType type, KeySummary.Builder value) {
         if (type == ValueType.VALUE_TYPE_STRING) {
             table.get(key).await().ifPresent(string -> value.add(type, Element.of(string.bytes())));
         } else {
@@ -101,14 +101,14 @@ record ComparedTable(AittaTable table) {
         }
     }
 
-    private static Fingerprint finish(Supplier<Fingerprint> started) {
+    private static KeySummary finish(Supplier<KeySummary> started) {
         try {
             return started.get();
         } catch (AittaException e) {
             if (!RowWriter.BAD_KEY.contains(e.reason())) {
                 throw e;
             }
-            return new Fingerprint.Unreadable(e.messageWithReason());
+            return new KeySummary.Unreadable(e.messageWithReason());
         }
     }
 

@@ -18,7 +18,7 @@ import redis.clients.jedis.exceptions.JedisException;
 /**
  * Compares a table with a database of Redis, key by key, while an import or an export may keep one side up to date with
  * the other. It only reads, needs the same memory for any number and size of keys, and covers every key that exists on
- * either side for the whole time. {@link Fingerprint} says what counts as equal.
+ * either side for the whole time. {@link KeySummary} says what counts as equal.
  *
  * <p>The two sides of a key cannot be read at the same instant, and one side lags. So a key that looks different is only
  * a <em>suspect</em>, and is read again after the follower has had time to catch up. It is equal once both sides agree.
@@ -70,8 +70,8 @@ public final class Comparison {
         void accept(List<ByteString> keys) throws IOException;
     }
 
-    /** @param stableLooks the number of consecutive looks, after the first, that have seen these two fingerprints */
-    private record Suspect(Fingerprint inTable, Fingerprint inRedis, int stableLooks) {}
+    /** @param stableLooks the number of consecutive looks, after the first, that have seen these two summaries */
+    private record Suspect(KeySummary inTable, KeySummary inRedis, int stableLooks) {}
 
     private final ComparedTable table;
     private final ComparedRedis redis;
@@ -145,7 +145,7 @@ public final class Comparison {
     /** Reads both sides of these keys, and updates the suspects. */
     private void look(List<ByteString> all) throws IOException {
         for (var some : Lists.partition(all, KEYS_PER_LOOK)) {
-            long horizonMillis = System.currentTimeMillis() + Fingerprint.TOLERANCE_MILLIS;
+            long horizonMillis = System.currentTimeMillis() + KeySummary.TOLERANCE_MILLIS;
             var inTable = table.read(some, horizonMillis);
             var inRedis = redis.read(some, horizonMillis);
             for (int i = 0; i < some.size(); i++) {
@@ -155,9 +155,9 @@ public final class Comparison {
         }
     }
 
-    private void saw(ByteString key, Fingerprint inTable, Fingerprint inRedis) {
+    private void saw(ByteString key, KeySummary inTable, KeySummary inRedis) {
         var before = suspects.remove(key);
-        if (Fingerprint.difference(inTable, inRedis).isPresent()) {
+        if (KeySummary.difference(inTable, inRedis).isPresent()) {
             int stableLooks = before != null && before.inTable.equals(inTable) && before.inRedis.equals(inRedis)
                     ? before.stableLooks + 1
                     : 0;
@@ -175,7 +175,7 @@ public final class Comparison {
                 if (suspect.stableLooks == STABLE_LOOKS) {
                     differences.put(
                             key,
-                            Fingerprint.difference(suspect.inTable, suspect.inRedis)
+                            KeySummary.difference(suspect.inTable, suspect.inRedis)
                                     .orElseThrow());
                 }
             });

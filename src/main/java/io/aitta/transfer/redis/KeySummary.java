@@ -1,11 +1,10 @@
 package io.aitta.transfer.redis;
 
-import com.google.common.hash.Hashing;
-import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.strings.HyperLogLog;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ValueType;
+import io.aitta.transfer.ItemHash;
 import java.util.Optional;
 
 /**
@@ -13,7 +12,7 @@ import java.util.Optional;
  * need not share with the original: the order in which a server lists elements, the text of a score, the encoding of a
  * HyperLogLog, and of a stream its statistics, delivery times and counts, idle consumers and idempotent ids.
  */
-sealed interface Fingerprint {
+sealed interface KeySummary {
     /** The expiry time of a key that never expires. */
     long NEVER = Long.MAX_VALUE;
 
@@ -24,15 +23,15 @@ sealed interface Fingerprint {
     long TOLERANCE_MILLIS = 2_000;
 
     /** The key does not exist, or is about to expire. */
-    record Missing() implements Fingerprint {}
+    record Missing() implements KeySummary {}
 
-    record Unreadable(String reason) implements Fingerprint {}
+    record Unreadable(String reason) implements KeySummary {}
 
     /**
      * @param expiresAtMillis in Unix milliseconds; or {@link #NEVER}; or {@link #SOME_TIME}
      * @param hash the sum of the elements' hashes
      */
-    record Value(ValueType type, long expiresAtMillis, long elements, long hash) implements Fingerprint {
+    record Value(ValueType type, long expiresAtMillis, long elements, long hash) implements KeySummary {
         /** The expiry time of a key in a Redis before version 7, which neither shows nor replicates the exact time. */
         static final long SOME_TIME = NEVER - 1;
 
@@ -46,7 +45,7 @@ sealed interface Fingerprint {
     }
 
     /** Says how the two sides of a key differ; empty if they are equal. */
-    static Optional<String> difference(Fingerprint table, Fingerprint redis) {
+    static Optional<String> difference(KeySummary table, KeySummary redis) {
         if (table instanceof Unreadable failed) {
             return Optional.of("cannot be read from the table: " + failed.reason);
         } else if (redis instanceof Unreadable failed) {
@@ -86,11 +85,7 @@ sealed interface Fingerprint {
         void add(ValueType of, Element element) {
             type = of;
             compared(element).ifPresent(items -> {
-                var hasher = Hashing.murmur3_128().newHasher();
-                for (ByteString item : items.items()) {
-                    hasher.putInt(item.size()).putBytes(item.asReadOnlyByteBuffer());
-                }
-                hash += hasher.hash().asLong();
+                hash += ItemHash.start(items.items()).hash().asLong();
                 elements++;
             });
         }
@@ -129,7 +124,7 @@ sealed interface Fingerprint {
         }
 
         /** @param expiryTime the reply of PEXPIRETIME: -1 if the key never expires, and -2 if it is missing */
-        Fingerprint build(long expiryTime) {
+        KeySummary build(long expiryTime) {
             long expiresAtMillis = expiryTime == -1 ? NEVER : expiryTime;
             return elements == 0 || expiresAtMillis <= horizonMillis
                     ? new Missing()

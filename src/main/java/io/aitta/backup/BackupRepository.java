@@ -282,7 +282,8 @@ public final class BackupRepository implements Closeable {
         return Integer.parseInt(name.split("\\D", 2)[0]);
     }
 
-    private static String manifestName(int number) {
+    /** The name of a full backup's manifest in the location. */
+    public static String manifestName(int number) {
         return name(number) + ".json";
     }
 

@@ -3,6 +3,7 @@ package io.aitta.transfer;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.codec.ListIndex;
@@ -201,7 +202,11 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
             }
         }
         if (largeValues.event() != null && isOfLargeValue(largeValues.event())) {
-            throw new Failure("the table has rows of a collection without its key; see 'aitta check'");
+            throw new Failure("a replica has elements of the key '"
+                    + TextFormat.escapeBytes(largeValues.event().getKey())
+                    + "', but not the key. If 'aitta check --deep' shows that this replica differs, replace it"
+                    + " (docs/TROUBLESHOOTING.md). Otherwise create the key as a hash of 1,000 fields, then delete"
+                    + " it to remove all its elements");
         }
     }
 

@@ -340,6 +340,27 @@ class BackupFaultsTest {
     }
 
     @Test
+    void theErrorForACorruptFullBackupSaysWhatCanBeRestored() throws IOException {
+        follow();
+        var first = world.node.content();
+        write("between", 2);
+        world.ship(backup);
+        var second = world.backUpBeside(false);
+        var newest = write("later", 2);
+        world.ship(backup);
+        world.storage.files.replaceAll(
+                (name, bytes) -> name.startsWith(second.directory()) && name.endsWith(".records") ? new byte[9] : bytes);
+
+        assertThat(restored(advice("", "move '000002.json' out of the location").get(0)))
+                .isEqualTo(first);
+        world.storage.files.remove("000002.json");
+        assertThat(restored("")).isEqualTo(newest);
+
+        world.storage.files.keySet().removeIf(name -> name.endsWith(".records"));
+        assertThat(advice("", "is missing; there is no earlier full backup")).isEmpty();
+    }
+
+    @Test
     void aLogThatWasDeletedIsNamedAndBeginsAgain() throws IOException {
         follow();
         world.storage.files.subMap("log/", "log0").clear();

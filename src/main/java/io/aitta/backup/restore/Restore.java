@@ -197,8 +197,15 @@ public final class Restore {
             var plans = found.tables().stream()
                     .map(table -> plan(table.table(), table.partitions(), table.parts()))
                     .toList();
-            return restore(
-                    found.backup(), found.logUntilMillis(), plans, clusterData(found.backup(), found.clusterData()));
+            plans.forEach(this::checkTarget);
+            ClusterData clusterData;
+            try {
+                clusterData = clusterData(found.backup(), found.clusterData());
+                verify(plans);
+            } catch (BackupException.Corrupt corrupt) {
+                throw new BackupException.Corrupt(corrupt.getMessage() + planner.adviceForCorrupt(found));
+            }
+            return restore(found.backup(), found.logUntilMillis(), plans, clusterData);
         }
     }
 
@@ -217,10 +224,8 @@ public final class Restore {
 
     private Result restore(Manifest manifest, long logUntilMillis, List<Plan> plans, ClusterData clusterData)
             throws IOException {
-        plans.forEach(this::checkTarget);
         omissions.ofScope(
                 manifest, options.scope(), plans.stream().map(Plan::as).toList());
-        verify(plans);
         var clock = clusterClock();
         if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
             dryRun(plans, clock);

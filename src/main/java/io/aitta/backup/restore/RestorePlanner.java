@@ -128,6 +128,20 @@ final class RestorePlanner implements Closeable {
                 .orElse("");
     }
 
+    /** What can be restored although a file of the plan's full backup is corrupt. Continues the error's sentence. */
+    String adviceForCorrupt(Plan plan) {
+        String earlier = adviceOfFullBackupBefore(plan.backup());
+        if (earlier.isEmpty()) {
+            return "; there is no earlier full backup. Replace the file from a copy of the location, or restore the"
+                    + " intact tables one by one with --table";
+        }
+        return plan.backup().log().isEmpty()
+                ? earlier
+                : earlier + ". To reach the newest state from there, if the log has no gap since, move '"
+                        + BackupRepository.manifestName(plan.backup().number())
+                        + "' out of the location and restore without --until";
+    }
+
     private Plan withoutLog(Consumer<TableBackup> checkEarly) throws IOException {
         if (catalog.newest() > 0
                 && (options.batch().isPresent() || options.untilMillis().isPresent())) {

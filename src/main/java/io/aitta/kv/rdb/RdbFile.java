@@ -100,7 +100,8 @@ public final class RdbFile {
                 case KEY_METADATA_OR_SLOT_IMPORT -> {
                     checkArgument(
                             header.startsWith("VALKEY"),
-                            "a module has attached metadata to a key in database %s; import without --follow",
+                            "a module has attached metadata to a key in database %s; flush the tables, and import"
+                                    + " without --follow",
                             database);
                     in.string(); // the name of the job, which ranges of slots follow
                     skipNumbers(2 * (int) in.length());

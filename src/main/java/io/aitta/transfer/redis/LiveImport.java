@@ -217,7 +217,8 @@ public final class LiveImport {
         }
         if (shards.all().isEmpty() || shards.all().size() >= LiveImportState.MAX_SOURCES) {
             throw new TransferFailure("the Redis Cluster has " + shards.all().size()
-                    + " primaries with slots; an import needs 1 to " + (LiveImportState.MAX_SOURCES - 1));
+                    + " primaries with slots; --follow needs 1 to " + (LiveImportState.MAX_SOURCES - 1)
+                    + (shards.all().isEmpty() ? "" : ". Import each primary without --follow"));
         }
         long totalKeys = prepare(state, shards.all());
         host.deleteProgress();

@@ -62,6 +62,7 @@ class ClusterBackupTest {
             run(node, "user revoke app");
             var again = as(admin, node, "restore " + backups + " --overwrite");
             assertThat(again.err()).contains("users are not restored into their own cluster");
+            assertThat(again.status()).isZero();
             assertThat(run(node, "user list")).doesNotContain("app");
         }
         try (var node = start()) {
@@ -75,6 +76,7 @@ class ClusterBackupTest {
                     .as(restored.err())
                     .contains("2 keys", "3 tables, 5 scripts, 1 user from backup 2");
             assertThat(restored.err()).contains("user 'reader' is not restored").doesNotContain("'app'");
+            assertThat(restored.status()).isEqualTo(1);
             hasEverything(node);
         }
     }

@@ -82,6 +82,7 @@ public final class Restore {
      *     in Unix milliseconds; 0 if no log was used
      * @param expired the number of keys that were left out because they had expired
      * @param notCompared the number of keys that were written but not compared, because they expire too soon
+     * @param usersLeftOut the number of the backup's users that another cluster than their own has rejected
      * @param warnings a message for each thing that could not be restored as it was, such as a user or a number of
      *     replicas
      */
@@ -95,6 +96,7 @@ public final class Restore {
             long notCompared,
             int scripts,
             int users,
+            int usersLeftOut,
             List<String> warnings) {}
 
     /**
@@ -234,6 +236,7 @@ public final class Restore {
         var restored = plans.stream().map(this::prepare).toList();
         var readBack = new ReadBack(target, clock);
         writeAll(plans, clock, readBack);
+        List<User> wanted;
         int users;
         try {
             readAll(plans, readBack);
@@ -242,7 +245,8 @@ public final class Restore {
                 target.storeScript(script);
             }
             // Restore the users last, so that applications are kept out until their data is there.
-            users = restoreUsers(clusterData.users(), manifest.clusterId());
+            wanted = usersToRestore(clusterData.users(), manifest.clusterId());
+            users = restoreUsers(wanted);
             if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
                 omissions.ofUsers(clusterData.users());
             }
@@ -262,6 +266,7 @@ public final class Restore {
                 totals.written() - readBack.comparedKeys(),
                 clusterData.scripts().size(),
                 users,
+                wanted.size() - users,
                 warnings());
     }
 
@@ -293,12 +298,16 @@ public final class Restore {
         advance(total - done);
     }
 
-    /** Creates the users, and returns how many of them now exist as they were in the backup. */
-    private int restoreUsers(List<User> users, String fromCluster) {
+    private List<User> usersToRestore(List<User> users, String fromCluster) {
         if (!users.isEmpty() && target.isOrWas(fromCluster)) {
             warnings.add("users are not restored into their own cluster, where revoked tokens would work again");
-            return 0;
+            return List.of();
         }
+        return users;
+    }
+
+    /** Creates the users, and returns how many of them now exist as they were in the backup. */
+    private int restoreUsers(List<User> users) {
         int restored = 0;
         for (User user : users) {
             checkStopped();
@@ -311,12 +320,14 @@ public final class Restore {
                 }
             } catch (AittaException.Rejected rejected) {
                 if (rejected.reason() == ErrorReason.AUTHENTICATION_OFF) {
-                    warnings.add("users are not restored: " + rejected.getMessage());
+                    warnings.add("users are not restored: " + rejected.getMessage()
+                            + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
                     break;
                 } else if (rejected.reason() != ErrorReason.USER_EXISTS) {
                     throw rejected;
                 }
-                warnings.add("user '" + user.getName() + "' is not restored: " + rejected.getMessage());
+                warnings.add("user '" + user.getName() + "' is not restored: " + rejected.getMessage()
+                        + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
             }
         }
         return restored;

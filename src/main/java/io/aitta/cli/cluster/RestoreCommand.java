@@ -6,6 +6,7 @@ import io.aitta.backup.Manifest;
 import io.aitta.backup.restore.Restore;
 import io.aitta.backup.restore.RestoreTarget;
 import io.aitta.cli.command.CommandException;
+import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.ProgressMixin;
@@ -36,7 +37,8 @@ import picocli.CommandLine.Parameters;
             "This can be another cluster, with other numbers of partitions. Missing tables are created "
                     + "with their old options. A table that has data is rejected, unless --overwrite allows the "
                     + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
-            "Users are restored only into another cluster, and never replace a user of the same name.",
+            "Users are restored only into another cluster, and never replace a user of the same name. The exit "
+                    + "code is 1 if everything else is restored, but that cluster has rejected a user.",
             "All files are verified first. If one is corrupt, nothing is written. Before --overwrite deletes anything, "
                     + "a dry run computes all keys and checks that the cluster accepts their sizes. If the log of a "
                     + "continuous backup lacks changes that are needed, the command fails, and names a state that can be restored.",
@@ -46,7 +48,7 @@ import picocli.CommandLine.Parameters;
         },
         footerHeading =
                 """
-        JSON: {"number","log_until_millis","rows","bytes","expired","not_compared","scripts","users","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","log_until_millis","rows","bytes","expired","not_compared","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -162,7 +164,7 @@ final class RestoreCommand extends AdminCliCommand {
 
     private int report(Restore.Result result, Duration took) {
         result.warnings().forEach(this::warn);
-        return printResult(
+        printResult(
                 "restored " + result.rows() + " keys, " + ByteSizes.approximate(result.bytes()) + ", of "
                         + Text.count(result.tables().size(), "table")
                         + (result.scripts() > 0 ? ", " + Text.count(result.scripts(), "script") : "")
@@ -171,6 +173,7 @@ final class RestoreCommand extends AdminCliCommand {
                         + (result.logUntilMillis() > 0
                                 ? " and its log until " + Instant.ofEpochMilli(result.logUntilMillis())
                                 : "")
+                        + (result.usersLeftOut() > 0 ? ", left out " + Text.count(result.usersLeftOut(), "user") : "")
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "")
                         + (result.notCompared() > 0
                                 ? ", did not compare " + result.notCompared() + " that expire soon"
@@ -178,5 +181,6 @@ final class RestoreCommand extends AdminCliCommand {
                         + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));
+        return result.usersLeftOut() > 0 ? ExitStatus.NOT_FOUND : ExitStatus.DONE;
     }
 }

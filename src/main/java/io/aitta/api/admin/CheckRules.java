@@ -368,10 +368,9 @@ final class CheckRules {
 
     /** Without this finding, fenced voters look like a lost quorum, and an operator might force a recovery. */
     private void fence(NodeVitals vitals) {
-        var node = new NodeId(vitals.getNode());
         if (vitals.getFenced()
                 && cluster.topology().partitions().stream()
-                        .anyMatch(partition -> partition.voters().contains(node))) {
+                        .anyMatch(partition -> partition.voters().contains(new NodeId(vitals.getNode())))) {
             about(
                     CHECK_VERDICT_CRITICAL,
                     CHECK_KIND_NODE,

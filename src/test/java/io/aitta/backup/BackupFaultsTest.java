@@ -348,8 +348,8 @@ class BackupFaultsTest {
         var second = world.backUpBeside(false);
         var newest = write("later", 2);
         world.ship(backup);
-        world.storage.files.replaceAll(
-                (name, bytes) -> name.startsWith(second.directory()) && name.endsWith(".records") ? new byte[9] : bytes);
+        world.storage.files.replaceAll((name, bytes) ->
+                name.startsWith(second.directory()) && name.endsWith(".records") ? new byte[9] : bytes);
 
         assertThat(restored(advice("", "move '000002.json' out of the location").get(0)))
                 .isEqualTo(first);

@@ -320,14 +320,16 @@ public final class Restore {
                 }
             } catch (AittaException.Rejected rejected) {
                 if (rejected.reason() == ErrorReason.AUTHENTICATION_OFF) {
-                    warnings.add("users are not restored: " + rejected.getMessage()
-                            + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
+                    warnings.add(
+                            "users are not restored: " + rejected.getMessage()
+                                    + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
                     break;
                 } else if (rejected.reason() != ErrorReason.USER_EXISTS) {
                     throw rejected;
                 }
-                warnings.add("user '" + user.getName() + "' is not restored: " + rejected.getMessage()
-                        + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
+                warnings.add(
+                        "user '" + user.getName() + "' is not restored: " + rejected.getMessage()
+                                + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
             }
         }
         return restored;

@@ -55,6 +55,8 @@
     <rocksdb.version>11.8.1</rocksdb.version>
     <luajava.version>4.0.2</luajava.version>
     <jffi.version>1.3.13</jffi.version>
+    <!-- The last line of releases that runs on JDK 17. -->
+    <lucene.version>9.12.3</lucene.version>
     <jackson.version>2.23.0</jackson.version>
     <aws.version>2.59.7</aws.version>
     <jspecify.version>1.0.1</jspecify.version>
@@ -188,6 +190,10 @@
     <dependency><groupId>at.yawk.lz4</groupId><artifactId>lz4-java</artifactId><version>1.11.2</version></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-csv</artifactId></dependency>
+    <dependency><groupId>org.apache.lucene</groupId><artifactId>lucene-core</artifactId><version>${lucene.version}</version></dependency>
+    <dependency><groupId>org.apache.lucene</groupId><artifactId>lucene-analysis-common</artifactId><version>${lucene.version}</version></dependency>
+    <!-- Regular expressions in JSON paths, which must match in linear time. -->
+    <dependency><groupId>com.google.re2j</groupId><artifactId>re2j</artifactId><version>1.8</version></dependency>
     <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>${h2.version}</version></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>${postgresql.version}</version></dependency>
     <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>${rocksdb.version}</version></dependency>
@@ -488,7 +494,7 @@
               <licenseMerges>
                 <licenseMerge>Apache-2.0|Apache 2|Apache 2.0|Apache License 2.0|Apache License, Version 2.0|The Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0</licenseMerge>
                 <licenseMerge>BSD-2-Clause|Two-clause BSD-style license</licenseMerge>
-                <licenseMerge>BSD-3-Clause|BSD|The BSD License</licenseMerge>
+                <licenseMerge>BSD-3-Clause|BSD|The BSD License|Go License</licenseMerge>
                 <licenseMerge>CC0-1.0|Public Domain, per Creative Commons CC0</licenseMerge>
                 <licenseMerge>EPL-1.0|EPL 1.0</licenseMerge>
                 <licenseMerge>GPL-2.0|GNU General Public License, version 2</licenseMerge>

@@ -12,7 +12,13 @@ public enum Feature {
     /** Everything in release 0.2.0, which is always enabled. */
     BASE(2),
     /** A position of a backup or an export has a fingerprint. A client sends the position back, to any node. */
-    POSITION_FINGERPRINTS(3);
+    POSITION_FINGERPRINTS(3),
+    /** An atomic request may have keys of several partitions: tables have a coordinator, and partitions log locks. */
+    CROSS_PARTITION_TRANSACTIONS(3),
+    /** The JSON type and its commands. */
+    JSON(3),
+    /** Search indexes: their definitions in a partition, and the FT commands. */
+    SEARCH(3);
 
     private final int version;
 

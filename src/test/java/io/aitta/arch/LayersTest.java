@@ -49,12 +49,14 @@ class LayersTest {
             Map.entry("health", "topology internals"),
             Map.entry("storage", "raft kv config metrics internals"),
             Map.entry("partition", "raft kv topology config metrics security health storage internals"),
+            Map.entry("search", "kv config metrics storage partition"),
             Map.entry("orchestrator", "raft kv topology config health partition"),
             Map.entry(
-                    "api", "raft kv topology config metrics security health storage partition orchestrator internals"),
+                    "api",
+                    "raft kv topology config metrics security health storage partition search orchestrator internals"),
             Map.entry(
                     "node",
-                    "lua raft kv topology config metrics security health storage partition orchestrator api internals"),
+                    "lua raft kv topology config metrics security health storage partition search orchestrator api internals"),
             Map.entry("client", ""),
             Map.entry("transfer", "kv config client"),
             Map.entry("backup", "raft kv config client transfer"),
@@ -443,7 +445,7 @@ class LayersTest {
         onlyUsedBy("api.admin..", "node");
         onlyUsedBy("orchestrator..", "node", "api.admin..");
         onlyUsedBy("storage.journal..", "node", "partition..", "inspect..");
-        onlyUsedBy("storage.rocksdb..", "node", "partition..", "inspect..", "api..", "storage..");
+        onlyUsedBy("storage.rocksdb..", "node", "partition..", "inspect..", "api..", "storage..", "search..");
         onlyUsedBy("metrics..", "node", "partition..", "api..", "storage.journal..");
         doesNotUse("api", "api.pubsub..", "api.scripts..");
         doesNotUse("api.redis.resp", "api.redis", "api.redis.(cluster|commands|push|server|socket)");

@@ -79,7 +79,7 @@ public final class WriteWindow<T> {
     }
 
     /** Runs an action when the results of all writes so far have been delivered, which may be at once. */
-    void afterPending(Runnable action) {
+    public void afterPending(Runnable action) {
         if (pending.isEmpty()) {
             action.run();
         } else {

@@ -27,6 +27,7 @@ import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -171,7 +172,7 @@ class EndToEndChecksTest extends BackupFixture {
                 OptionalInt.empty(),
                 true,
                 temporary);
-        return new Restore(BackupRepository.in(root), into, options, now -> {});
+        return new Restore(BackupRepository.in(root), into, options, now -> {}, 1);
     }
 
     /** The node as a target, with an action before each call of one method. */
@@ -223,7 +224,15 @@ class EndToEndChecksTest extends BackupFixture {
                 assertThat(drill.problems()).isEmpty();
                 assertThat(drill.skipped()).isEmpty();
                 assertThat(drill.keys()).isGreaterThan(10);
-                assertThat(restore(target).run().rows()).isGreaterThan(10);
+                // The restore is interrupted once, and its check must pass all the same.
+                var writes = new AtomicInteger();
+                var failing = before("write", () -> {
+                    if (writes.incrementAndGet() == 10) {
+                        throw new BackupException("interrupted");
+                    }
+                });
+                assertThatThrownBy(restore(failing)::run).hasMessage("interrupted");
+                assertThat(restore(target).resume().rows()).isGreaterThan(10);
             }
         }
         assertThat(unused).isEmpty();
@@ -300,10 +309,10 @@ class EndToEndChecksTest extends BackupFixture {
         };
         var writing = restore(before("flush", outage));
         assertThatThrownBy(writing::run).hasMessageContaining("two nodes are down");
-        assertThat(writing.warnings()).last().asString().contains("table 't' may lack keys", "--overwrite");
+        assertThat(writing.warnings()).last().asString().contains("table 't' may lack keys", "--resume");
         var reading = restore(before("read", outage));
         assertThatThrownBy(reading::run).hasMessageContaining("two nodes are down");
-        assertThat(reading.warnings()).last().asString().contains("may be unchecked", "--overwrite");
-        assertThat(restore(target).run().rows()).isEqualTo(3);
+        assertThat(reading.warnings()).last().asString().contains("may be unchecked", "--resume");
+        assertThat(restore(target).resume().rows()).isEqualTo(3);
     }
 }

@@ -3,6 +3,8 @@ package io.aitta.backup;
 import com.google.protobuf.ByteString;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.restore.RestoreTarget;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.User;
@@ -15,15 +17,24 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 
 /** A cluster in memory, into which strings are restored. */
 final class SimulatedTarget implements RestoreTarget {
+    static final String REJECTION = "the simulated target rejects this write";
+
     /** By table, all keys with their values. */
     final Map<String, Map<String, String>> content = new TreeMap<>();
 
     /** Whether the next write is acknowledged, but lost. */
     boolean losesWrite;
+
+    /** The number of writes that were sent. */
+    long writes;
+
+    /** The number of the write that is rejected, from 0. The rejection is late, so later writes overtake it. */
+    long rejectedWrite = -1;
 
     @Override
     public Optional<Table> table(String name) {
@@ -86,6 +97,14 @@ final class SimulatedTarget implements RestoreTarget {
 
     @Override
     public CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis) {
+        if (writes++ == rejectedWrite) {
+            return CompletableFuture.supplyAsync(
+                    () -> {
+                        throw new AittaException.Rejected(
+                                AittaException.Rejected.Kind.BAD_INPUT, ErrorReason.VALUE_TOO_LARGE, REJECTION);
+                    },
+                    CompletableFuture.delayedExecutor(20, TimeUnit.MILLISECONDS));
+        }
         if (!losesWrite) {
             content.get(table).put(row.key().toStringUtf8(), row.value().toStringUtf8());
         }
@@ -102,6 +121,11 @@ final class SimulatedTarget implements RestoreTarget {
     @Override
     public boolean isOrWas(String clusterId) {
         return false;
+    }
+
+    @Override
+    public String clusterId() {
+        return "target";
     }
 
     @Override

@@ -24,8 +24,8 @@ import picocli.CommandLine.Spec;
                     + "faults. Beside them, it runs the simulators with fresh seeds.",
             "Each round creates a table, checks the history of its clients, drops it, and samples the nodes. The run fails "
                     + "if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
-                    + "restarted, so that its leaks add up. Growth is judged after at least " + Growth.MIN_SAMPLES
-                    + " rounds.%n"
+                    + "restarted, so that its leaks add up. A run of fewer than " + Growth.MIN_SAMPLES
+                    + " rounds cannot judge growth, and fails.%n"
         },
         footer = {
             "%nBeside other work, with less than one core:",

@@ -108,7 +108,8 @@ final class SoakSamples {
         for (var resource : resources) {
             var floors = resource.growth().floors();
             if (floors.isEmpty()) {
-                log.say("%s is NOT JUDGED: that takes %d rounds", resource.name(), Growth.MIN_SAMPLES);
+                log.fail("the growth of " + resource.name() + " is not judged: that takes " + Growth.MIN_SAMPLES
+                        + " rounds, so the run must be longer");
             } else if (resource.growth().keepsGrowing()) {
                 log.fail(resource.name() + " keeps growing: its floors are " + floors);
             } else {

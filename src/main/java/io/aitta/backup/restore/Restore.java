@@ -14,6 +14,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.User;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
+import io.aitta.transfer.Sidecar;
 import io.aitta.transfer.Totals;
 import io.aitta.transfer.WriteWindow;
 import java.io.IOException;
@@ -35,10 +36,13 @@ import java.util.stream.Stream;
  * Restores tables to their state in a backup, or at a time in the log, and then scripts and users.
  * {@link RestorePlanner} finds the files. The restore verifies them and checks the target tables, and writes only if
  * nothing is wrong. If it is to delete data, it also makes a dry run. After writing, it reads the tables back: see
- * {@link ReadBack}. Only {@link #stop} may be called from other threads.
+ * {@link ReadBack}. An interrupted restore can be resumed: see {@link RestoreProgress}. Only {@link #stop} may be called from other threads.
  */
 public final class Restore {
     private static final int TRIES = 10;
+
+    /** A resumed restore writes about this much again, which takes a few seconds. */
+    private static final long SAVE_PROGRESS_EVERY_BYTES = 32 << 20;
 
     /**
      * The options of a restore.
@@ -52,7 +56,7 @@ public final class Restore {
      *     clock was set back. Alone, the last batch to apply. Otherwise empty
      * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
-     * @param temporary the directory for the temporary database
+     * @param temporary the directory for the temporary database and the progress file
      */
     public record Options(
             Scope scope,
@@ -153,6 +157,7 @@ public final class Restore {
     private final Consumer<State> listener;
     private final List<String> warnings = new ArrayList<>();
     private final Omissions omissions;
+    private final long saveProgressEveryBytes;
 
     private Phase phase = Phase.READ_LOG;
 
@@ -168,6 +173,17 @@ public final class Restore {
 
     /** @param listener receives the progress after each row, and after each read of a file */
     public Restore(BackupRepository repository, RestoreTarget target, Options options, Consumer<State> listener) {
+        this(repository, target, options, listener, SAVE_PROGRESS_EVERY_BYTES);
+    }
+
+    /** Like the other constructor, but saves the progress each time that this many bytes have been written. */
+    public Restore(
+            BackupRepository repository,
+            RestoreTarget target,
+            Options options,
+            Consumer<State> listener,
+            long saveProgressEveryBytes) {
+        this.saveProgressEveryBytes = saveProgressEveryBytes;
         this.repository = repository;
         this.target = target;
         this.options = options;
@@ -196,9 +212,7 @@ public final class Restore {
     public Result run() throws IOException {
         try (var planner = new RestorePlanner(repository, options, this::showBatches, warnings::add)) {
             var found = planner.plan(table -> checkTarget(plan(table, 1, List.of())));
-            var plans = found.tables().stream()
-                    .map(table -> plan(table.table(), table.partitions(), table.parts()))
-                    .toList();
+            var plans = plansOf(found);
             plans.forEach(this::checkTarget);
             ClusterData clusterData;
             try {
@@ -207,8 +221,60 @@ public final class Restore {
             } catch (BackupException.Corrupt corrupt) {
                 throw new BackupException.Corrupt(corrupt.getMessage() + planner.adviceForCorrupt(found));
             }
-            return restore(found.backup(), found.logUntilMillis(), plans, clusterData);
+            var clock = clusterClock();
+            if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
+                dryRun(plans, clock);
+            }
+            var choice = new RestoreProgress.Choice(
+                    description(), found.backup().number(), found.lastBatch(), options.overwrite());
+            var start = new RestoreProgress.Saved(choice, RestoreProgress.Position.START, Totals.NONE);
+            return restore(found, plans, clusterData, clock, start);
         }
+    }
+
+    /**
+     * Continues a restore with the same options that has failed, or was stopped or killed. The verification and the dry
+     * run are not repeated. Throws as {@link #run} does, and also if there is no such restore.
+     */
+    public Result resume() throws IOException {
+        var saved = RestoreProgress.read(progressFile(), description());
+        try (var planner = new RestorePlanner(repository, options, this::showBatches, warnings::add)) {
+            var found = planner.planAgain(saved.choice());
+            var plans = plansOf(found);
+            for (Plan plan : plans) {
+                boolean hasBegun = saved.position().tables().contains(plan.as());
+                if (hasBegun && !plan.exists()) {
+                    throw new BackupException("the table '" + plan.as() + "' was dropped after the restore had begun to"
+                            + " write it; start again with --overwrite instead of --resume");
+                } else if (!hasBegun && !saved.choice().overwrite()) {
+                    checkTarget(plan);
+                }
+            }
+            return restore(found, plans, clusterData(found.backup(), found.clusterData()), clusterClock(), saved);
+        }
+    }
+
+    private Sidecar<RestoreProgress.Saved> progressFile() {
+        return RestoreProgress.fileOf(
+                options.temporary(), target.clusterId(), options.as().or(options.scope()::table));
+    }
+
+    /** The location and the options that decide what is restored. */
+    private String description() {
+        var text = new StringBuilder("'" + repository.location() + "'");
+        options.scope().table().ifPresent(table -> text.append(" --table ").append(table));
+        text.append(options.scope().tablesOnly() && options.scope().table().isEmpty() ? " --tables-only" : "");
+        options.number().ifPresent(number -> text.append(" --until ").append(number));
+        options.untilMillis().ifPresent(millis -> text.append(" --until ").append(Instant.ofEpochMilli(millis)));
+        options.batch().ifPresent(batch -> text.append(options.untilMillis().isPresent() ? "@" : " --until batch:")
+                .append(batch));
+        return text.toString();
+    }
+
+    private List<Plan> plansOf(RestorePlanner.Plan found) {
+        return found.tables().stream()
+                .map(table -> plan(table.table(), table.partitions(), table.parts()))
+                .toList();
     }
 
     private void showBatches(long read, long all) {
@@ -224,18 +290,23 @@ public final class Restore {
         return logged.isPresent() ? logged.get() : ClusterData.of(repository, manifest);
     }
 
-    private Result restore(Manifest manifest, long logUntilMillis, List<Plan> plans, ClusterData clusterData)
+    private Result restore(
+            RestorePlanner.Plan found,
+            List<Plan> plans,
+            ClusterData clusterData,
+            InstantSource clock,
+            RestoreProgress.Saved start)
             throws IOException {
+        var manifest = found.backup();
         omissions.ofScope(
                 manifest, options.scope(), plans.stream().map(Plan::as).toList());
-        var clock = clusterClock();
-        if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
-            dryRun(plans, clock);
-        }
         // The cluster may reject a table, so all are created or altered before any loses its data.
         var restored = plans.stream().map(this::prepare).toList();
         var readBack = new ReadBack(target, clock);
-        writeAll(plans, clock, readBack);
+        var progress = new RestoreProgress(progressFile(), start, saveProgressEveryBytes, warnings::add);
+        totals = start.totals();
+        progress.save(start.position(), totals);
+        writeAll(plans, clock, readBack, progress);
         List<User> wanted;
         int users;
         try {
@@ -252,13 +323,14 @@ public final class Restore {
             }
         } catch (RuntimeException failure) {
             warnings.add("the restore is incomplete: all keys are written, but they may be unchecked, and scripts and"
-                    + " users may be missing. Repeat it with --overwrite");
+                    + " users may be missing. " + adviceFor(progress));
             throw failure;
         }
+        progress.end();
         readBack.check();
         return new Result(
                 manifest.number(),
-                logUntilMillis,
+                found.logUntilMillis(),
                 restored,
                 totals.written(),
                 totals.bytes(),
@@ -270,21 +342,27 @@ public final class Restore {
                 warnings());
     }
 
-    private void writeAll(List<Plan> plans, InstantSource clock, ReadBack readBack) throws IOException {
+    private void writeAll(List<Plan> plans, InstantSource clock, ReadBack readBack, RestoreProgress progress)
+            throws IOException {
         begin(Phase.WRITE, plans.stream().mapToLong(Plan::bytes).sum());
         for (int i = 0; i < plans.size(); i++) {
             Plan plan = plans.get(i);
             try {
-                write(plan, clock, readBack.of(plan.as()));
+                write(plan, clock, readBack.of(plan.as()), progress);
             } catch (IOException | RuntimeException failure) {
                 warnings.add("the restore is incomplete: it has written " + i + " of " + plans.size()
-                        + " tables, and table '" + plan.as() + "' may lack keys. Repeat it with --overwrite");
+                        + " tables, and table '" + plan.as() + "' may lack keys. " + adviceFor(progress));
                 throw failure;
             }
         }
+        progress.saveNow(totals);
         if (readBack.expiredFields() > 0) {
             warnings.add(readBack.expiredFields() + " fields of hashes are left out, because they have expired");
         }
+    }
+
+    private static String adviceFor(RestoreProgress progress) {
+        return progress.isResumable() ? "Repeat the command with --resume" : "Start again with --overwrite";
     }
 
     private void readAll(List<Plan> plans, ReadBack readBack) {
@@ -344,7 +422,8 @@ public final class Restore {
     private void checkTarget(Plan plan) {
         if (!options.overwrite() && hasData(plan)) {
             throw new BackupException("the table '" + plan.as()
-                    + "' has data; --overwrite removes it first, --as restores" + " to another table");
+                    + "' has data; --overwrite removes it first, --as restores to another table, and --resume"
+                    + " continues an interrupted restore");
         }
     }
 
@@ -384,7 +463,7 @@ public final class Restore {
                 clock);
         begin(Phase.DRY_RUN, plans.stream().mapToLong(Plan::bytes).sum());
         for (Plan plan : plans) {
-            pump(rowsOf(plan), measuring, now -> {});
+            pump(rowsOf(plan), measuring, newWindow(), now -> {});
         }
         for (Plan plan : plans) {
             if (plan.exists()) {
@@ -432,24 +511,34 @@ public final class Restore {
         }
     }
 
-    private void write(Plan plan, InstantSource clock, ValueDigest digest) throws IOException {
+    private void write(Plan plan, InstantSource clock, ValueDigest digest, RestoreProgress progress)
+            throws IOException {
         checkStopped();
         if (hasValueLimit(plan)) {
             // The limit may have been lowered after larger values were written, so disable it until they are restored.
             target.alter(plan.as(), plan.table().withoutMaxValueBytes());
         }
         try {
-            if (options.overwrite() && plan.exists()) {
-                target.flush(plan.as());
+            if (!progress.hasBegun(plan.as())) {
+                if ((options.overwrite() || progress.overwrites()) && plan.exists()) {
+                    target.flush(plan.as());
+                }
+                progress.begin(plan.as(), totals);
             }
+            var window = newWindow();
             var sink =
                     BackupRows.unlessExpired((key, row) -> target.write(plan.as(), row, key.expiresAtMillis()), clock);
             // The pump may pass a row to the sink more than once, so the digest takes it from the source.
             Pump.Source<BackupRows.Key> rows = (from, pump) -> rowsOf(plan).forEach((key, row) -> {
                 digest.add(row, key.expiresAtMillis());
-                pump.write(key, row);
+                progress.dueBefore(row)
+                        .ifPresent(position ->
+                                window.afterPending(() -> progress.save(position, totals.plus(pump.totals()))));
+                if (progress.take(row)) {
+                    pump.write(key, row);
+                }
             });
-            Totals written = pump(rows, sink, now -> {
+            Totals written = pump(rows, sink, window, now -> {
                 ofTable = now;
                 advance(0);
             });
@@ -470,15 +559,20 @@ public final class Restore {
         });
     }
 
-    /**
-     * Sends all rows of a table to {@code sink}. Any failure aborts this, and it cannot be resumed: a table that has
-     * only some of its keys must be restored again with {@code --overwrite}.
-     */
-    private Totals pump(Pump.Source<BackupRows.Key> rows, Pump.Sink<BackupRows.Key> sink, Consumer<Totals> afterRow)
+    private static WriteWindow<Boolean> newWindow() {
+        return new WriteWindow<>(Pump.MAX_ROWS, TRIES);
+    }
+
+    /** Sends all rows of a table to {@code sink}. Any failure aborts this. */
+    private Totals pump(
+            Pump.Source<BackupRows.Key> rows,
+            Pump.Sink<BackupRows.Key> sink,
+            WriteWindow<Boolean> window,
+            Consumer<Totals> afterRow)
             throws IOException {
         var pump = new Pump<BackupRows.Key>(
                 sink,
-                new WriteWindow<>(Pump.MAX_ROWS, TRIES),
+                window,
                 Checkpoint.none(),
                 failure -> {
                     throw failure.cause().orElseThrow();
@@ -492,7 +586,7 @@ public final class Restore {
         if (stopped) {
             throw new BackupException(
                     phase == Phase.WRITE || phase == Phase.READ_BACK
-                            ? "the restore was stopped and is incomplete; --overwrite deletes its data and starts again"
+                            ? "the restore was stopped and is incomplete"
                             : "the restore was stopped before it had changed anything");
         }
     }

@@ -35,9 +35,15 @@ final class RestorePlanner implements Closeable {
 
     /**
      * @param logUntilMillis see {@link Restore.Result#logUntilMillis}
+     * @param lastBatch the last batch of the log that is applied; null if no log is used
      * @param clusterData users and scripts from the log; empty if those of the backup are the newest
      */
-    record Plan(Manifest backup, long logUntilMillis, List<TablePlan> tables, Optional<ClusterData> clusterData) {}
+    record Plan(
+            Manifest backup,
+            long logUntilMillis,
+            @Nullable Long lastBatch,
+            List<TablePlan> tables,
+            Optional<ClusterData> clusterData) {}
 
     private final BackupRepository repository;
     private final Catalog catalog;
@@ -75,11 +81,28 @@ final class RestorePlanner implements Closeable {
             return withoutLog(checkEarly);
         }
         if (options.untilMillis().isPresent()) {
-            return toTime(head.get(), options.untilMillis().getAsLong(), checkEarly);
+            return toTime(head.get(), options.untilMillis().getAsLong(), backup -> true, checkEarly);
         }
         return options.batch().isPresent()
                 ? toBatch(head.get(), options.batch().getAsLong(), checkEarly)
                 : toNewest(head.get(), checkEarly);
+    }
+
+    /** Plans the state that an interrupted restore has chosen, whatever has been backed up since. */
+    Plan planAgain(RestoreProgress.Choice choice) throws IOException {
+        Long lastBatch = choice.lastBatch();
+        var head = lastBatch == null ? Optional.<Head>empty() : head();
+        if (catalog.backup(choice.backup()).isEmpty() || (lastBatch != null && head.isEmpty())) {
+            throw new BackupException("backup " + choice.backup() + " or its log, which the interrupted restore was"
+                    + " reading, has been deleted; start again with --overwrite instead of --resume");
+        }
+        if (lastBatch == null) {
+            return numbered(choice.backup(), table -> {});
+        }
+        Predicate<Manifest> isChosen = backup -> backup.number() == choice.backup();
+        return options.untilMillis().isPresent()
+                ? toTime(head.orElseThrow(), options.untilMillis().getAsLong(), isChosen, table -> {})
+                : withLog(head.orElseThrow(), new LogEnd.AtBatch(lastBatch), isChosen, table -> {});
     }
 
     /** The end of the log; empty if there is no log. */
@@ -204,14 +227,16 @@ final class RestorePlanner implements Closeable {
         return withLog(head, new LogEnd.AtBatch(batch), header::isAfter, checkEarly);
     }
 
-    private Plan toTime(Head head, long millis, Consumer<TableBackup> checkEarly) throws IOException {
+    private Plan toTime(Head head, long millis, Predicate<Manifest> isAllowed, Consumer<TableBackup> checkEarly)
+            throws IOException {
         boolean isLogged =
                 options.scope().table().map(head.checkpoint().scope()::includes).orElse(true);
         var ranges = isLogged
                 ? RestorableRanges.of(head, catalog, options.scope()).ranges()
                 : List.<RestorableRanges.Range>of();
         if (LogEnd.find(head, ranges, millis, options.batch()).orElse(null) instanceof LogEnd.AtTime end) {
-            return withLog(head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
+            return withLog(
+                    head, end, isAllowed.and(backup -> end.period().firstMillisAfter(backup) <= millis), checkEarly);
         }
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
         throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "
@@ -267,7 +292,7 @@ final class RestorePlanner implements Closeable {
                             : "batch " + end.lastBatch())
                     + "; 'aitta backup search' finds when a table was dropped");
         }
-        return new Plan(base, log.completeUntil(), tables, log.clusterData());
+        return new Plan(base, log.completeUntil(), end.lastBatch(), tables, log.clusterData());
     }
 
     /** Restores a full backup without the log. */
@@ -292,7 +317,7 @@ final class RestorePlanner implements Closeable {
         if (tables.isEmpty()) {
             throw new BackupException("backup " + backup.number() + " holds " + noTable());
         }
-        return new Plan(backup, 0, tables, Optional.empty());
+        return new Plan(backup, 0, null, tables, Optional.empty());
     }
 
     /**

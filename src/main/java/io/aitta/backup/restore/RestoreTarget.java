@@ -95,6 +95,8 @@ public interface RestoreTarget {
      */
     boolean isOrWas(String clusterId);
 
+    String clusterId();
+
     /** Creates a user with its current token. Succeeds if exactly this user exists. */
     void createUser(User user);
 
@@ -253,6 +255,13 @@ public interface RestoreTarget {
             var topology = admin(deadline).getTopology(GetTopologyRequest.getDefaultInstance());
             return topology.getClusterId().equals(clusterId)
                     || topology.getFormerClusterIdsList().contains(clusterId);
+        }
+
+        @Override
+        public String clusterId() {
+            return admin(deadline)
+                    .getTopology(GetTopologyRequest.getDefaultInstance())
+                    .getClusterId();
         }
 
         @Override

@@ -56,7 +56,8 @@ import picocli.CommandLine.Parameters;
             "  aitta restore s3://backups/shop",
             "  aitta restore /backups/shop --table users --as users-of-monday --until 3",
             "  aitta restore /backups/shop --table users --as users2 --until 2026-11-20T10:15:00Z",
-            "  aitta restore /backups/shop --table users --overwrite"
+            "  aitta restore /backups/shop --table users --overwrite",
+            "  aitta restore /backups/shop --resume"
         })
 final class RestoreCommand extends AdminCliCommand {
     /** A value of --until that names a batch, alone or after a time. */
@@ -87,14 +88,21 @@ final class RestoreCommand extends AdminCliCommand {
     @Option(names = "--overwrite", description = "Delete the data of existing tables.")
     private boolean overwrite;
 
+    @Option(
+            names = "--resume",
+            description = "Continue a restore that has failed, or was stopped or killed. It needs the same options, "
+                    + "and restores the same state, even if the backup has gone on since.")
+    private boolean resume;
+
     @Option(names = "--tables-only", description = "Leave out users and scripts.")
     private boolean tablesOnly;
 
     @Option(
             names = "--temp-dir",
             paramLabel = "DIR",
-            description = "Where keys with later changes are assembled, one partition at a time, and where the "
-                    + "log of a continuous backup is sorted (default: /tmp).")
+            description =
+                    "Where keys with later changes are assembled, one partition at a time, where the "
+                            + "log of a continuous backup is sorted, and where the progress is saved for --resume (default: /tmp).")
     private Path temporary = Restore.Options.DEFAULT.temporary();
 
     @Mixin
@@ -133,7 +141,7 @@ final class RestoreCommand extends AdminCliCommand {
         var restore = new Restore(backups, target, options, this::show);
         progress.start();
         try (var interrupts = InterruptHandler.onCtrlC(restore::stop)) {
-            var result = restore.run();
+            var result = resume ? restore.resume() : restore.run();
             progress.finish(result.rows(), result.bytes());
             return report(result, progress.elapsed());
         } catch (IOException | RuntimeException failure) {

@@ -77,6 +77,8 @@ record OperationType(
         addKeyless(
                 KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OperationType::neverRun);
         addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OperationType::neverRun);
+        addKeyless(KindCase.STEP, operation -> operation.getStep().hasTurn(), OperationType::neverRun);
+        addKeyless(KindCase.STEP_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
         addKeyless(KindCase.KIND_NOT_SET, operation -> false, OperationType::neverRun);
     }
 

@@ -1,0 +1,47 @@
+package io.aitta.search.text;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.tartarus.snowball.SnowballStemmer;
+
+/** The Snowball stemmer of a language, which is what Redis uses. Not thread-safe, and cheap to create. */
+public final class Stemmer {
+
+    /** No language has longer words. The limit bounds the time that a stemmer spends on a blob of text. */
+    private static final int MAX_LENGTH = 256;
+
+    private static final Map<String, Class<? extends SnowballStemmer>> CLASSES = new ConcurrentHashMap<>();
+
+    private final SnowballStemmer snowball;
+
+    /** @param language one of {@code Schema.LANGUAGES} */
+    public Stemmer(String language) {
+        try {
+            snowball = CLASSES.computeIfAbsent(language, Stemmer::classOf)
+                    .getConstructor()
+                    .newInstance();
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("Cannot create the stemmer for " + language, e);
+        }
+    }
+
+    private static Class<? extends SnowballStemmer> classOf(String language) {
+        String name = Character.toUpperCase(language.charAt(0)) + language.substring(1);
+        try {
+            return Class.forName("org.tartarus.snowball.ext." + name + "Stemmer")
+                    .asSubclass(SnowballStemmer.class);
+        } catch (ClassNotFoundException e) {
+            throw new IllegalArgumentException("Lucene has no stemmer for " + language, e);
+        }
+    }
+
+    /** @param word in lower case */
+    public String stem(String word) {
+        if (word.length() > MAX_LENGTH) {
+            return word;
+        }
+        snowball.setCurrent(word);
+        snowball.stem();
+        return snowball.getCurrent();
+    }
+}

@@ -13,7 +13,7 @@ public enum Feature {
     BASE(2),
     /** A position of a backup or an export has a fingerprint. A client sends the position back, to any node. */
     POSITION_FINGERPRINTS(3),
-    /** An atomic request may have keys of several partitions: tables have a coordinator, and partitions log locks. */
+    /** An atomic request may have keys of several partitions: tables get a coordinator, and partitions log locks. */
     CROSS_PARTITION_TRANSACTIONS(3),
     /** The JSON type and its commands. */
     JSON(3),

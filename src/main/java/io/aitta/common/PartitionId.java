@@ -6,12 +6,18 @@ package io.aitta.common;
  *
  * @param table the table's name
  * @param tableEpoch the topology epoch in which the table was created; 0 only for {@link #META}
- * @param partition the partition's number within the table, assigned in order from 0. The number says nothing about
- *     which keys the partition has: see {@link SlotMap}
+ * @param partition the partition's number within the table, assigned in order from 0, or {@link #COORDINATOR}.
+ *     The number says nothing about which keys the partition has: see {@link SlotMap}
  */
 public record PartitionId(String table, long tableEpoch, int partition) implements Comparable<PartitionId> {
     /** The one partition of the system table that holds the topology. */
     public static final PartitionId META = new PartitionId("_meta", 0, 0);
+
+    /**
+     * The number of a table's coordinator: the hidden partition that owns no slots, and runs the transactions whose
+     * keys are in several partitions. It is above the number of every partition that can own slots.
+     */
+    public static final int COORDINATOR = KeyHash.BUCKETS;
 
     public PartitionId {
         if (table.isEmpty() || tableEpoch < 0 || partition < 0) {
@@ -35,6 +41,15 @@ public record PartitionId(String table, long tableEpoch, int partition) implemen
     /** Another partition of the same table. */
     public PartitionId sibling(int id) {
         return new PartitionId(table, tableEpoch, id);
+    }
+
+    public boolean isCoordinator() {
+        return partition == COORDINATOR;
+    }
+
+    /** The id that the coordinator of this partition's table has, if the table has a coordinator. */
+    public PartitionId coordinator() {
+        return sibling(COORDINATOR);
     }
 
     @Override

@@ -77,6 +77,7 @@ public final class StoredTables implements AutoCloseable {
         for (var id : store.partitions()) {
             var state = store.replica(id).applyState();
             if (id.equals(table.partition(0).sibling(id.partition()))
+                    && !id.isCoordinator()
                     && state.getAppliedIndex() > 0
                     && !state.getLeaving()) {
                 slots.put(id.partition(), SlotRanges.of(state));

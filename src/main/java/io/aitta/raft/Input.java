@@ -6,8 +6,16 @@ import java.util.Optional;
 
 /** An input to the Raft state machine. */
 public sealed interface Input {
-    /** Bootstraps the group with this membership. Does nothing if the replica knows a membership already. */
-    record Bootstrap(Membership membership) implements Input {}
+    /**
+     * Bootstraps the group with this membership. Does nothing if the replica knows a membership already.
+     *
+     * @param after the group's primaries have later terms than this one, which matters if it replaces another group
+     */
+    record Bootstrap(Membership membership, Term after) implements Input {
+        public Bootstrap(Membership membership) {
+            this(membership, Term.ZERO);
+        }
+    }
 
     /**
      * Joins an existing group instead of bootstrapping a new group. The replica may be a former member whose disk was

@@ -159,6 +159,7 @@ public final class RaftNode {
                 primary.logRead(read, ready, nowNanos);
             }
         } else if (input instanceof Input.Bootstrap bootstrap) {
+            join(bootstrap.after(), ready);
             bootstrap(bootstrap.membership(), ready, nowNanos);
         } else if (input instanceof Input.Join join) {
             join(join.atLeast(), ready);

@@ -54,6 +54,7 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return id;
     }
 
+    /** The slots that the partition owns. For a coordinator, which owns none, all slots whose keys it may lock. */
     public SlotRange slots() {
         return new SlotRange(message().getFirstSlot(), message().getLastSlot());
     }
@@ -149,6 +150,18 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         var next = record.toBuilder();
         next.getPartitionBuilder().setTerm(reported.term().value());
         return placed(next, replicas, initialVoters(), Optional.of(reported));
+    }
+
+    /**
+     * Returns an empty Raft group on other nodes that takes the place of this one. Its terms are above all terms of this
+     * one, so the table's partitions accept the turns of a replaced coordinator.
+     */
+    public PartitionInfo replacedOn(List<NodeId> voters) {
+        // One forced recovery of the old group may not have been reported.
+        Term first = term().inNextRecoveryEpoch(Term.ZERO).inNextRecoveryEpoch(Term.ZERO);
+        var next = bootstrapped(id, voters).record.toBuilder();
+        next.getPartitionBuilder().setTerm(first.value());
+        return new PartitionInfo(next.build());
     }
 
     public PartitionInfo withSlots(SlotRange slots) {

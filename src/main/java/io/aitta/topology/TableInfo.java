@@ -67,7 +67,7 @@ public final class TableInfo extends RecordView<TableRecord> {
         return message().getPartitions();
     }
 
-    /** Whether the table may split. */
+    /** Whether the table splits by itself. Any other table splits only on command. */
     public boolean isSharded() {
         return message().getSharded();
     }
@@ -236,6 +236,11 @@ public final class TableInfo extends RecordView<TableRecord> {
                     "table '" + name() + "' has partitions 0 to " + (partitions() - 1) + ", not " + partition);
         }
         return new PartitionId(name(), createdEpoch().value(), partition);
+    }
+
+    /** The id that the table's coordinator has, if the table has one. */
+    public PartitionId coordinator() {
+        return partition(0).coordinator();
     }
 
     /** Creates partition number {@code index} of a new table, with an even share of the slots. */

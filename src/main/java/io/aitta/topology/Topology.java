@@ -33,6 +33,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Invariants, which the constructor checks: every table has as many partitions as it says, each with its own number
  * and the name of the table; every replica is on a known node; every move is of an existing partition, which holds the
  * replicas that the move names; a partition has at most one move; each slot of a table has one owner.
+ *
+ * <p>A table may also have a {@linkplain #coordinatorOf coordinator}. Code that deals with keys uses
+ * {@link #partitionsOf}, which leaves the coordinator out. All other methods treat it as a partition, so that it is
+ * placed, moved and repaired like one.
  */
 public final class Topology {
     /** The topology before anything is known. */
@@ -46,6 +50,7 @@ public final class Topology {
     private final Map<NodeId, NodeInfo> nodes;
     private final Map<String, TableInfo> tables;
     private final Map<String, List<PartitionInfo>> partitions;
+    private final Map<String, PartitionInfo> coordinators = new HashMap<>();
     private final Moves moves;
     private final List<RemovedNodeRecord> removed;
     private final List<User> users;
@@ -72,7 +77,7 @@ public final class Topology {
      * {@link #toBuilder}, which keeps the version.
      *
      * @param clusterId empty only for {@link #EMPTY}
-     * @param tables maps each table to its partitions, sorted by partition number
+     * @param tables maps each table to its partitions, sorted by partition number, and so with its coordinator last
      * @param removed the last nodes that were removed, the newest last, at most {@link #REMOVED_KEPT}
      * @throws IllegalArgumentException if an invariant does not hold
      */
@@ -120,7 +125,10 @@ public final class Topology {
         tables.forEach((table, held) -> {
             check(table, held, nodesById);
             tablesByName.put(table.name(), table);
-            partitionsByTable.put(table.name(), List.copyOf(held));
+            partitionsByTable.put(table.name(), List.copyOf(held.subList(0, table.partitions())));
+            if (held.size() > table.partitions()) {
+                coordinators.put(table.name(), held.get(table.partitions()));
+            }
         });
         if (tablesByName.size() != tables.size()) {
             throw new IllegalArgumentException("two tables of one name in " + tables.keySet());
@@ -240,9 +248,24 @@ public final class Topology {
         return Optional.ofNullable(tables.get(name));
     }
 
-    /** The partitions of a table by number; empty if there is no such table. */
+    /** The partitions that own a table's slots, by number; empty if there is no such table. */
     public List<PartitionInfo> partitionsOf(String table) {
         return partitions.getOrDefault(table, List.of());
+    }
+
+    /**
+     * The hidden partition that runs a table's transactions across partitions. A table has one if it has several
+     * partitions and the cluster version enables such transactions.
+     */
+    public Optional<PartitionInfo> coordinatorOf(String table) {
+        return Optional.ofNullable(coordinators.get(table));
+    }
+
+    /** All Raft groups of a table: {@link #partitionsOf}, followed by {@link #coordinatorOf}. */
+    public List<PartitionInfo> groupsOf(String table) {
+        var groups = new ArrayList<>(partitionsOf(table));
+        coordinatorOf(table).ifPresent(groups::add);
+        return groups;
     }
 
     /**
@@ -256,14 +279,17 @@ public final class Topology {
 
     /** Empty if there is no such table, or it has no partition of that number. */
     public Optional<PartitionInfo> partition(String table, int number) {
+        if (number == PartitionId.COORDINATOR) {
+            return coordinatorOf(table);
+        }
         List<PartitionInfo> ofTable = partitionsOf(table);
         return number >= 0 && number < ofTable.size() ? Optional.of(ofTable.get(number)) : Optional.empty();
     }
 
-    /** The partitions of all tables, ordered by table and number. */
+    /** The partitions and coordinators of all tables, ordered by table and number. */
     public List<PartitionInfo> partitions() {
         var all = new ArrayList<PartitionInfo>();
-        partitions.values().forEach(all::addAll);
+        tables.keySet().forEach(table -> all.addAll(groupsOf(table)));
         return all;
     }
 
@@ -277,7 +303,8 @@ public final class Topology {
 
     public boolean maySplit(PartitionInfo partition) {
         TableInfo table = tableOf(partition);
-        return table.isSharded()
+        return (table.isSharded() || table.awaitsSplits())
+                && !partition.id().isCoordinator()
                 && Halving.buckets(partition.slots()) > 1
                 && partition.term().isNewerThan(Term.ZERO)
                 && !partition.recovering()
@@ -322,7 +349,7 @@ public final class Topology {
     }
 
     public int partitionCount() {
-        return partitions.values().stream().mapToInt(List::size).sum();
+        return partitions.values().stream().mapToInt(List::size).sum() + coordinators.size();
     }
 
     /** The partitions with a replica on the node, in any role, ordered by table and number. */
@@ -337,12 +364,9 @@ public final class Topology {
 
     private Map<NodeId, List<PartitionInfo>> indexByNode() {
         var index = new HashMap<NodeId, List<PartitionInfo>>();
-        for (List<PartitionInfo> ofTable : partitions.values()) {
-            for (PartitionInfo partition : ofTable) {
-                for (ReplicaInfo replica : partition.replicas()) {
-                    index.computeIfAbsent(replica.node(), node -> new ArrayList<>())
-                            .add(partition);
-                }
+        for (PartitionInfo partition : partitions()) {
+            for (ReplicaInfo replica : partition.replicas()) {
+                index.computeIfAbsent(replica.node(), node -> new ArrayList<>()).add(partition);
             }
         }
         index.replaceAll((node, held) -> Collections.unmodifiableList(held));
@@ -350,16 +374,18 @@ public final class Topology {
     }
 
     private static void check(TableInfo table, List<PartitionInfo> held, Map<NodeId, NodeInfo> nodes) {
-        if (held.size() != table.partitions()) {
+        boolean hasCoordinator =
+                !held.isEmpty() && held.get(held.size() - 1).id().isCoordinator();
+        if (held.size() != table.partitions() + (hasCoordinator ? 1 : 0)) {
             throw new IllegalArgumentException("table '" + table.name() + "' should have " + table.partitions()
                     + " partitions and has " + held.size());
         }
         var slots = new HashMap<Integer, SlotRange>();
         for (int number = 0; number < held.size(); number++) {
             PartitionInfo partition = held.get(number);
-            if (!partition.id().equals(table.partition(number))) {
-                throw new IllegalArgumentException(
-                        "partition " + partition.id() + " in the place of " + table.partition(number));
+            PartitionId expected = number < table.partitions() ? table.partition(number) : table.coordinator();
+            if (!partition.id().equals(expected)) {
+                throw new IllegalArgumentException("partition " + partition.id() + " in the place of " + expected);
             }
             for (ReplicaInfo replica : partition.replicas()) {
                 if (!nodes.containsKey(replica.node())) {
@@ -367,7 +393,9 @@ public final class Topology {
                             "partition " + partition.id() + " is on the unknown node " + replica.node());
                 }
             }
-            slots.put(number, partition.slots());
+            if (!expected.isCoordinator()) {
+                slots.put(number, partition.slots());
+            }
         }
         if (!new SlotMap(slots).isComplete()) {
             throw new IllegalArgumentException(
@@ -387,6 +415,7 @@ public final class Topology {
                 && nodes.equals(that.nodes)
                 && tables.equals(that.tables)
                 && partitions.equals(that.partitions)
+                && coordinators.equals(that.coordinators)
                 && users.equals(that.users)
                 && moves.equals(that.moves)
                 && removed.equals(that.removed)

@@ -41,7 +41,7 @@ public final class TopologyBuilder {
         base.nodes().forEach(this::put);
         base.users().forEach(this::put);
         removed = new ArrayList<>(base.removed());
-        base.tables().forEach(table -> put(table, base.partitionsOf(table.name())));
+        base.tables().forEach(table -> put(table, base.groupsOf(table.name())));
         base.moves().inProgress().forEach(this::put);
         ended = new ArrayList<>(base.moves().ended());
         movesBegun = base.moves().begun();
@@ -116,9 +116,21 @@ public final class TopologyBuilder {
         return this;
     }
 
-    public TopologyBuilder put(TableInfo table, List<PartitionInfo> itsPartitions) {
-        partitions.put(table.name(), new ArrayList<>(itsPartitions));
+    /** @param groups the table's partitions by number, followed by its coordinator if it has one */
+    public TopologyBuilder put(TableInfo table, List<PartitionInfo> groups) {
+        partitions.put(table.name(), new ArrayList<>(groups));
         return put(table);
+    }
+
+    public boolean hasCoordinator(TableInfo table) {
+        return siblingsOf(table.coordinator()).stream()
+                .anyMatch(group -> group.id().isCoordinator());
+    }
+
+    /** Gives a coordinator to a table that has none. */
+    public TopologyBuilder addCoordinator(TableInfo table, List<NodeId> voters) {
+        siblingsOf(table.coordinator()).add(PartitionInfo.bootstrapped(table.coordinator(), voters));
+        return this;
     }
 
     /** Replaces a table, and keeps its partitions. */
@@ -148,7 +160,8 @@ public final class TopologyBuilder {
     /** Changes an existing partition. */
     public TopologyBuilder update(PartitionId id, UnaryOperator<PartitionInfo> change) {
         List<PartitionInfo> ofTable = siblingsOf(id);
-        ofTable.set(id.partition(), change.apply(ofTable.get(id.partition())));
+        int position = id.isCoordinator() ? ofTable.size() - 1 : id.partition();
+        ofTable.set(position, change.apply(ofTable.get(position)));
         return this;
     }
 
@@ -162,16 +175,17 @@ public final class TopologyBuilder {
     public PartitionInfo split(PartitionId id, int firstSlot) {
         List<PartitionInfo> ofTable = siblingsOf(id);
         PartitionInfo parent = ofTable.get(id.partition());
+        TableInfo table = requireNonNull(tables.get(id.table()));
         PartitionInfo child = parent.child(
-                ofTable.size(), new SlotRange(firstSlot, parent.slots().last()));
+                table.partitions(), new SlotRange(firstSlot, parent.slots().last()));
         ofTable.set(
                 id.partition(), parent.withSlots(new SlotRange(parent.slots().first(), firstSlot - 1)));
-        ofTable.add(child);
-        put(requireNonNull(tables.get(id.table())).afterSplit());
+        ofTable.add(table.partitions(), child);
+        put(table.afterSplit());
         return child;
     }
 
-    /** The modifiable list of all partitions of an existing partition's table. */
+    /** The modifiable list of all partitions of an existing partition's table, with its coordinator last. */
     private List<PartitionInfo> siblingsOf(PartitionId id) {
         return requireNonNull(partitions.get(id.table()), "the table does not exist");
     }

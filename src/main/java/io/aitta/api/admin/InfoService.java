@@ -49,7 +49,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
         Topology topology = view.current();
         var nodes = nodes(request.getNode());
         List<PartitionInfo> wanted =
-                request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
+                request.getTable().isEmpty() ? topology.partitions() : topology.groupsOf(request.getTable());
         var query = NodeQuery.newBuilder()
                 .setLoad(true)
                 .setHistory(request.getHistory())

@@ -41,15 +41,20 @@ final class PublicTopology {
         Map<PartitionId, Move> moves = topology.moves().byPartition();
         for (TableInfo table : topology.tables()) {
             int underReplicated = 0;
-            for (PartitionInfo info : topology.partitionsOf(table.name())) {
+            var entry = table.message().toBuilder();
+            for (PartitionInfo info : topology.groupsOf(table.name())) {
                 Partition partition = partition(topology, info, moves);
-                message.addPartitions(partition);
+                if (info.id().isCoordinator()) {
+                    entry.setCoordinator(partition);
+                } else {
+                    message.addPartitions(partition);
+                }
                 partition
                         .getReplicasList()
                         .forEach(replica -> count(replica, requireNonNull(nodes.get(replica.getNode()))));
                 underReplicated += info.voters().size() < partition.getReplicasWanted() ? 1 : 0;
             }
-            message.addTables(table.message().toBuilder().setUnderReplicated(underReplicated));
+            message.addTables(entry.setUnderReplicated(underReplicated));
         }
         nodes.values().forEach(message::addNodes);
         return message;

@@ -175,7 +175,7 @@ record RegionChecks(CheckRules.ClusterState cluster) {
      * Counts the table's partitions that meet the condition, as text such as "3 partitions"; empty if there are none.
      */
     private Optional<String> count(TableInfo table, Predicate<PartitionInfo> condition) {
-        long count = cluster.topology().partitionsOf(table.name()).stream()
+        long count = cluster.topology().groupsOf(table.name()).stream()
                 .filter(condition)
                 .count();
         return count == 0 ? Optional.empty() : Optional.of(count + (count == 1 ? " partition" : " partitions"));

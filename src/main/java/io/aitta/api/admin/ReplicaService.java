@@ -117,8 +117,11 @@ record ReplicaService(
                             + "; ask for one table, or leave out live");
         }
         Topology topology = view.current();
-        List<PartitionInfo> partitions =
-                request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
+        List<PartitionInfo> partitions = request.getTable().isEmpty()
+                ? topology.partitions().stream()
+                        .filter(partition -> !partition.id().isCoordinator())
+                        .toList()
+                : topology.partitionsOf(request.getTable());
         return live.ofGroups(partitions, call.deadlineNanos()).thenApply(reports -> ListPartitionsResponse.newBuilder()
                 .setEpoch(topology.epoch().value())
                 .addAllPartitions(LivePartition.all(topology, partitions, reports))
@@ -302,7 +305,12 @@ record ReplicaService(
         return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(reports -> {
             requireNoWorkingPrimary(partition, reports);
             var command = request.toBuilder().clearSurvivors();
-            checkedSurvivors(survivors, partition, reports).forEach(node -> command.addSurvivors(node.value()));
+            // Without a survivor, the orchestrator replaces a coordinator.
+            if (!partition.id().isCoordinator()
+                    || !survivors.isEmpty()
+                    || bestSurvivor(partition, reports).isPresent()) {
+                checkedSurvivors(survivors, partition, reports).forEach(node -> command.addSurvivors(node.value()));
+            }
             return commands.change(command.build(), call);
         });
     }

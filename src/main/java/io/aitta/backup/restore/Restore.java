@@ -54,7 +54,7 @@ public final class Restore {
      *     backed up; later changes are left out. Empty to restore all changes
      * @param batch with {@code untilMillis}, a batch of the log that says which occurrence of that time is meant, if the
      *     clock was set back. Alone, the last batch to apply. Otherwise empty
-     * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
+     * @param partitions the number of partitions of new tables that were sharded or split; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
      * @param temporary the directory for the temporary database and the progress file
      */
@@ -479,7 +479,8 @@ public final class Restore {
     private Restored prepare(Plan plan) {
         TableBackup table = plan.table();
         var existing = target.table(plan.as());
-        int partitions = table.sharded() ? options.partitions().orElse(plan.partitions()) : 1;
+        int partitions =
+                table.sharded() || plan.partitions() > 1 ? options.partitions().orElse(plan.partitions()) : 1;
         int replicas;
         omissions.ofTable(plan.as(), table, partitions, existing);
         if (existing.isEmpty()) {

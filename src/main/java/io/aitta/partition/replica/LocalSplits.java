@@ -34,7 +34,7 @@ public record LocalSplits(ReplicaContext node) {
     /** Whether this node knows the table but not the partition, so that its topology is older than a split. */
     public boolean isUnannounced(PartitionId id) {
         int known = node.placements().siblingsOf(id).size();
-        return known > 0 && id.partition() >= known;
+        return known > 0 && (id.isCoordinator() ? !node.placements().hasCoordinator(id) : id.partition() >= known);
     }
 
     /**

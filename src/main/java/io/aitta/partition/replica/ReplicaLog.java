@@ -465,10 +465,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 // A restored disk may have forgotten a child together with its votes.
                 .filter(voters -> !replicaContext.replicas().isDiskRestored()
                         || replicaContext.splits().parentOf(id).isEmpty());
+        var term = replicaContext.placements().termOf(id);
         var bootstrapOrJoin = new EnterGroup(
                 initialVoters.isPresent()
-                        ? new Input.Bootstrap(initialVoters.get())
-                        : new Input.Join(replicaContext.placements().termOf(id)));
+                        ? new Input.Bootstrap(initialVoters.get(), id.isCoordinator() ? term : Term.ZERO)
+                        : new Input.Join(term));
         context.getSelf().tell(bootstrapOrJoin);
         context.getLog()
                 .info(

@@ -38,7 +38,7 @@ final class DrainFeasibility {
     Optional<UnmovableReplicas> lostIn(DrainFeasibility after) {
         for (TableInfo table : topology.tables()) {
             UnmovableReplicas worst = null;
-            for (PartitionInfo partition : topology.partitionsOf(table.name())) {
+            for (PartitionInfo partition : topology.groupsOf(table.name())) {
                 List<UnmovableReplicas> was = unmovable(table, partition);
                 List<UnmovableReplicas> is = after.unmovable(table, partition);
                 for (int i = 0; i < is.size(); i++) {

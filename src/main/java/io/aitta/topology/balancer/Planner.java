@@ -7,6 +7,7 @@ import io.aitta.topology.Move;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.Preference;
 import io.aitta.topology.Topology;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -72,11 +73,15 @@ public final class Planner {
         var nodes = new PlanNodes(topology, conditions);
         Map<PartitionId, Move> inProgress = topology.moves().byPartition();
         List<TablePlan> tables = topology.tables().stream()
-                .map(table -> new TablePlan(topology, table, inProgress, nodes))
+                .flatMap(table -> TablePlan.of(topology, table, inProgress, nodes).stream())
                 .toList();
         tables.forEach(TablePlan::planMoves);
+        // Coordinators hold no data, so they are balanced among themselves.
+        Collection<List<TablePlan>> kinds = tables.stream()
+                .collect(Collectors.partitioningBy(TablePlan::isOfCoordinator))
+                .values();
         if (tables.stream().allMatch(TablePlan::isQuiet) && tables.stream().anyMatch(TablePlan::isBalanced)) {
-            new ClusterBalancer(tables, nodes).plan();
+            kinds.forEach(alike -> new ClusterBalancer(alike, nodes).plan());
         }
         List<PlannedMove> moves = tables.stream()
                 .flatMap(table -> table.moves().stream())
@@ -85,7 +90,9 @@ public final class Planner {
                 .sorted(Comparator.comparing(PlannedMove::cause)
                         .thenComparing(move -> !move.partition().equals(PartitionId.META)))
                 .toList();
-        List<Preference> preferences = new PrimaryBalancer(tables, nodes).preferences();
+        List<Preference> preferences = kinds.stream()
+                .flatMap(alike -> new PrimaryBalancer(alike, nodes).preferences().stream())
+                .toList();
         Set<String> preferring = preferences.stream()
                 .map(preference -> preference.partition().table())
                 .collect(Collectors.toSet());

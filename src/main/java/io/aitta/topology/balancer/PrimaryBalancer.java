@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The tables of Redis's databases 1 to 15 are not balanced. Their primaries follow the primary of the table
  * {@code default}, because Sentinel sends the clients of all databases to that node. This does not apply to sharded
- * tables.
+ * tables, or to databases that were split.
  */
 final class PrimaryBalancer {
     private final List<TablePlan> tables;
@@ -32,7 +32,7 @@ final class PrimaryBalancer {
     private final double[] shares;
     private final Map<PartitionId, NodeId> preferred = new TreeMap<>();
     /**
-     * The only partition of the table {@code default} (Redis's database 0); null if that table is missing or sharded.
+     * The first partition of the table {@code default} (Redis's database 0); null if that table is missing or sharded.
      */
     private final @Nullable ProjectedPartition firstDatabase;
 
@@ -43,9 +43,10 @@ final class PrimaryBalancer {
         shares = new double[nodes.count()];
         firstDatabase = tables.stream()
                 .filter(table -> table.table().name().equals(NumberedDatabases.FIRST)
-                        && !table.table().isSharded())
+                        && !table.table().isSharded()
+                        && !table.isOfCoordinator())
                 .map(table -> table.projections().get(0))
-                .findAny()
+                .findFirst()
                 .orElse(null);
     }
 
@@ -71,6 +72,7 @@ final class PrimaryBalancer {
     private boolean follows(TablePlan table) {
         return firstDatabase != null
                 && !table.table().isSharded()
+                && table.table().partitions() == 1
                 && NumberedDatabases.TABLES.indexOf(table.table().name()) > 0;
     }
 

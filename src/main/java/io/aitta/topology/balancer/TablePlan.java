@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Plans the moves of one table. */
+/** Plans the moves of the partitions of one table, or those of its coordinator. */
 final class TablePlan {
     private final TableInfo table;
     private final PlanNodes nodes;
@@ -24,15 +24,39 @@ final class TablePlan {
     private boolean settled;
 
     /** Starts a plan for the table. As a side effect, adds the table's voters to the counts in {@code nodes}. */
-    TablePlan(Topology topology, TableInfo table, Map<PartitionId, Move> inProgress, PlanNodes nodes) {
+    private TablePlan(
+            Topology topology,
+            TableInfo table,
+            List<PartitionInfo> groups,
+            Map<PartitionId, Move> inProgress,
+            PlanNodes nodes) {
         this.table = table;
         this.nodes = nodes;
         balancing = table.balanceDue() && !topology.moves().balancingPaused();
-        for (PartitionInfo partition : topology.partitionsOf(table.name())) {
+        for (PartitionInfo partition : groups) {
             var projected = ProjectedPartition.of(table, partition, inProgress.get(partition.id()), nodes);
-            projected.voters().forEach(node -> nodes.carryMore(node, 1));
+            if (!partition.id().isCoordinator()) {
+                projected.voters().forEach(node -> nodes.carryMore(node, 1));
+            }
             projections.add(projected);
         }
+    }
+
+    /**
+     * Starts a plan for the table's partitions, and another for its coordinator. A coordinator holds no data, so it must
+     * not take the place of a partition in a node's share of the table.
+     */
+    static List<TablePlan> of(Topology topology, TableInfo table, Map<PartitionId, Move> inProgress, PlanNodes nodes) {
+        var plans = new ArrayList<TablePlan>();
+        plans.add(new TablePlan(topology, table, topology.partitionsOf(table.name()), inProgress, nodes));
+        topology.coordinatorOf(table.name())
+                .ifPresent(coordinator ->
+                        plans.add(new TablePlan(topology, table, List.of(coordinator), inProgress, nodes)));
+        return plans;
+    }
+
+    boolean isOfCoordinator() {
+        return projections.get(0).id().isCoordinator();
     }
 
     TableInfo table() {
@@ -94,7 +118,7 @@ final class TablePlan {
     }
 
     private void carry(ProjectedPartition projected, PlannedMove move) {
-        if (move.role() == ReplicaInfo.Role.VOTER) {
+        if (move.role() == ReplicaInfo.Role.VOTER && !isOfCoordinator()) {
             move.to().map(nodes::position).ifPresent(node -> nodes.carryMore(node, 1));
             move.from()
                     .map(nodes::position)

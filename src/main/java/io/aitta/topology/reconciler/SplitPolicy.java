@@ -71,10 +71,11 @@ public final class SplitPolicy {
                 .toList();
         trackLoad(usage, nodes, nowNanos);
         var splits = new ArrayList<PlannedSplit>();
-        for (TableInfo table :
-                topology.tables().stream().filter(TableInfo::isSharded).toList()) {
+        for (TableInfo table : topology.tables()) {
             List<PartitionInfo> partitions = topology.partitionsOf(table.name());
+            // A table that splits only on command is treated as if nothing were known of its size and load.
             var usages = partitions.stream()
+                    .filter(partition -> table.isSharded())
                     .flatMap(partition -> usage.of(partition).stream())
                     .toList();
             int toSpread = nodes.size() > table.replicas() ? partitionsToSpread(usages, nodes.size()) : 1;
@@ -154,18 +155,26 @@ public final class SplitPolicy {
      * empty if all is well.
      */
     public static Optional<String> advice(Settings settings, TableInfo table, PartitionUsage usage) {
+        if (usage.partition().isCoordinator()) {
+            return usage.busy() < settings.maxBusy()
+                    ? Optional.empty()
+                    : Optional.of("is " + Math.round(100 * usage.busy()) + " % busy with requests that cross"
+                            + " partitions, which no split can relieve. 'aitta slow-log' lists their commands and"
+                            + " scripts: give their keys a common {tag}");
+        }
         if (usage.hot().isPresent()) {
             return usage.hot()
                     .map(hot -> "gets " + hot.percent() + " % of its writes in slot " + hot.slot()
                             + ", which no split can divide; 'aitta slow-log' shows the hot key");
         }
         if (!table.isSharded()) {
-            // Size alone is no reason to shard the table, and so lose atomic requests on arbitrary keys: one partition
+            // Size alone is no reason to split the table, and so slow down its requests for several keys: one partition
             // may fill a whole disk.
             return table.isMeta() || usage.busy() < settings.maxBusy()
                     ? Optional.empty()
-                    : Optional.of("is " + Math.round(100 * usage.busy()) + " % busy: the table outgrows its single"
-                            + " partition. To let it split: aitta table alter " + table.name() + " --sharded");
+                    : Optional.of("is " + Math.round(100 * usage.busy()) + " % busy, and the table splits only on"
+                            + " command. To see whether a split would help: aitta table split " + table.name()
+                            + " --partitions " + Math.min(KeyHash.BUCKETS, 2 * table.partitions()) + " --dry-run");
         }
         return usage.largestBucketBytes() > settings.maxBytes()
                 ? Optional.of("has " + (usage.bytes() >> 20) + " MiB, of which no split can divide "

@@ -46,6 +46,7 @@ import java.util.stream.Stream;
  *   <li>A partition whose voters have a majority among the survivors continues as it is.
  *   <li>Any other partition of which a survivor has data is in forced recovery, as after {@code aitta partition recover},
  *       on the survivor with the most complete log. The next best replica catches up from that log, and becomes a voter.
+ *   <li>A coordinator of which no survivor has data is replaced with an empty one.
  *   <li>All remaining partitions are placed on {@link #LOST}, so that they reject requests instead of looking empty,
  *       and so that the ids of the former nodes can be reused.
  * </ul>
@@ -118,6 +119,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
             sourceOf(partition, last, slots).ifPresent(source -> sources.put(id, best.get(source)));
             if (sources.containsKey(id)) {
                 next.update(id, old -> kept(old, sources.get(id), survivors));
+            } else if (id.isCoordinator()) {
+                next.update(id, old -> old.replacedOn(List.of(first)));
             } else {
                 next.put(placeholder(clusterId)
                                 .withRelease(last.node(first).orElseThrow().release()))
@@ -287,7 +290,7 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
     private static Topology withMissedSplits(Topology topology, TableInfo table, Map<PartitionId, SlotRange> all) {
         var slots = new TreeMap<Integer, SlotRange>();
         all.forEach((id, range) -> {
-            if (id.sibling(0).equals(table.partition(0))) {
+            if (!id.isCoordinator() && id.sibling(0).equals(table.partition(0))) {
                 slots.put(id.partition(), range);
             }
         });

@@ -11,6 +11,7 @@ import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand;
@@ -215,9 +216,15 @@ final class NodeRules {
             throw new Validation.Rejected(obstacle.reason(), obstacle.message());
         });
         var next = topology.toBuilder();
-        return version == topology.clusterVersion()
-                ? next
-                : next.setClusterVersion(version).describe("the upgrade to cluster version %d was finalized", version);
+        if (version == topology.clusterVersion()) {
+            return next;
+        }
+        next.setClusterVersion(version).describe("the upgrade to cluster version %d was finalized", version);
+        for (TableInfo table : topology.tables()) {
+            CoordinatorRules.addIfDue(
+                    next, table, version, () -> CoordinatorRules.place(next.preview(), table, now.up()));
+        }
+        return next;
     }
 
     // ---- what follows -------------------------------------------------------------------------------------------

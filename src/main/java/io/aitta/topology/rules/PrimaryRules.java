@@ -114,6 +114,9 @@ final class PrimaryRules {
     private static TopologyBuilder recover(Topology topology, RecoverPartitionRequest recover, ByAdmin now) {
         List<NodeId> named = namedSurvivors(topology, recover);
         PartitionInfo partition = Validation.partition(topology, recover.getTable(), recover.getPartition());
+        if (partition.id().isCoordinator() && named.isEmpty()) {
+            return CoordinatorRules.replace(topology, partition, now);
+        }
         for (NodeId survivor : named) {
             Validation.node(topology, survivor);
             Validation.requireReplica(partition, survivor);

@@ -148,7 +148,7 @@ public final class RegionRules {
         if (placed.equals(before)) {
             return;
         }
-        var partitions = topology.partitionsOf(placed.name()).stream()
+        var partitions = topology.groupsOf(placed.name()).stream()
                 .map(partition ->
                         placed.learners().equals(before.learners()) ? partition : partition.withKeepsLearners(false))
                 .toList();

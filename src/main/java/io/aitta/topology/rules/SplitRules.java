@@ -2,6 +2,7 @@ package io.aitta.topology.rules;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
@@ -46,10 +47,10 @@ final class SplitRules {
         TableInfo table = Validation.table(topology, name);
         int wanted = split.getCancel() ? table.partitions() : split.getPartitions();
         Validation.rejectIf(
-                !table.isSharded(),
-                ErrorReason.BAD_PARTITIONS,
-                "table '" + name + "' is a single-partition table; convert it first: aitta table alter " + name
-                        + " --sharded");
+                !table.isSharded() && !Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(topology.clusterVersion()),
+                ErrorReason.UPGRADE_NOT_FINALIZED,
+                Feature.CROSS_PARTITION_TRANSACTIONS.notEnabled(
+                        "table '" + name + "' allows transactions on any keys, so splitting it"));
         Validation.rejectIf(
                 wanted < table.partitions(),
                 ErrorReason.BAD_PARTITIONS,
@@ -93,6 +94,8 @@ final class SplitRules {
                                         child.id().partition(),
                                         child.slots().first(),
                                         child.slots().last());
+                        // The parent's group has just been audited, and a majority of its voters is up.
+                        CoordinatorRules.addIfDue(next, table, topology.clusterVersion(), child::voters);
                     });
         }
         return next;

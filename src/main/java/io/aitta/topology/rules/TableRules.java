@@ -3,6 +3,7 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Descriptions.count;
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -62,29 +63,24 @@ final class TableRules {
                 "partitions",
                 Integer.toUnsignedString(partitions) + " partitions: a table has 1 to " + TopologyState.MAX_PARTITIONS
                         + "; leave it out to start with one");
-        Validation.rejectField(
-                create.getSinglePartition() && partitions > 1,
-                ErrorReason.BAD_PARTITIONS,
-                "partitions",
-                "a single-partition table cannot have more partitions");
+        if (create.getSinglePartition() && partitions > 1) {
+            Validation.requireFeature(topology, Feature.CROSS_PARTITION_TRANSACTIONS, "partitions");
+        }
         if (create.hasReplicas()) {
             checkReplicas("replicas", create.getReplicas(), 1, "; leave it out for the cluster's default");
         }
         Validation.rejectField(
-                create.getOptions().getOrderedIndex() && !create.getSinglePartition(),
+                create.getOptions().getOrderedIndex() && (!create.getSinglePartition() || partitions > 1),
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
-                "it needs a single-partition table, because a split drops the index");
+                "it needs a table of one partition that splits only on command, because a split drops the index");
         checkOptions(create.getOptions());
         Validation.rejectIf(
                 topology.table(name).isPresent(),
                 ErrorReason.TABLE_EXISTS,
                 "table '" + name + "' exists already; drop it first or choose another name");
 
-        List<Placement.Candidate> usable = topology.nodes().stream()
-                .filter(usable(now.up()))
-                .map(node -> candidate(topology, node))
-                .toList();
+        List<Placement.Candidate> usable = candidates(topology, now.up());
         int wanted = create.hasReplicas() ? create.getReplicas() : now.defaultReplicas();
         // Without a requested number, the table gets as many replicas as possible now, and the others when there are
         // nodes for them.
@@ -96,7 +92,13 @@ final class TableRules {
         checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
 
-        var next = add(topology.toBuilder(), table, place(table, usable, placed));
+        var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
+        TableInfo created = table;
+        CoordinatorRules.addIfDue(
+                next,
+                created,
+                topology.clusterVersion(),
+                () -> CoordinatorRules.place(next.preview(), created, now.up()));
         // The initial placement ignores the primary zones, so a table that has them must be balanced.
         boolean isDue =
                 isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
@@ -107,13 +109,13 @@ final class TableRules {
      * Chooses the nodes of each partition's voters. Nodes outside the table's voter zones are used only if the voter
      * zones have too few nodes.
      */
-    private static List<List<NodeId>> place(TableInfo table, List<Placement.Candidate> usable, int replicas) {
+    static List<List<NodeId>> place(TableInfo table, int partitions, List<Placement.Candidate> usable, int replicas) {
         var byZone = usable.stream().collect(Collectors.partitioningBy(node -> table.isVoterZone(node.zone())));
         List<Placement.Candidate> inside = requireNonNull(byZone.get(true));
         List<Placement.Candidate> outside = requireNonNull(byZone.get(false));
         int inVoterZones = Math.min(replicas, inside.size());
         var places = new ArrayList<List<NodeId>>();
-        IntStream.range(0, table.partitions()).forEach(partition -> places.add(new ArrayList<>()));
+        IntStream.range(0, partitions).forEach(partition -> places.add(new ArrayList<>()));
         addVoters(places, inside, inVoterZones);
         addVoters(places, outside, replicas - inVoterZones);
         return places;
@@ -227,7 +229,7 @@ final class TableRules {
             checkLimits(topology, table.withReplicas(set.getReplicas()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
-        List<PartitionInfo> partitions = topology.partitionsOf(table.name());
+        List<PartitionInfo> partitions = topology.groupsOf(table.name());
         var reset = partitions.stream()
                 .map(partition -> partition.withReplicasWanted(0))
                 .toList();
@@ -252,7 +254,7 @@ final class TableRules {
             checkLimits(topology, table.withLearners(set.getZone(), set.getCount()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
-        List<PartitionInfo> partitions = topology.partitionsOf(table.name());
+        List<PartitionInfo> partitions = topology.groupsOf(table.name());
         var reset = partitions.stream()
                 .map(partition -> partition.withKeepsLearners(false))
                 .toList();
@@ -364,6 +366,14 @@ final class TableRules {
 
     static Predicate<NodeInfo> usable(Set<NodeId> up) {
         return node -> up.contains(node.id()) && node.takesReplicas();
+    }
+
+    /** The nodes that can take a new replica now. */
+    static List<Placement.Candidate> candidates(Topology topology, Set<NodeId> up) {
+        return topology.nodes().stream()
+                .filter(usable(up))
+                .map(node -> candidate(topology, node))
+                .toList();
     }
 
     /**

@@ -123,7 +123,7 @@ public final class TopologyState {
                 instanceof Decision.Changed created) {
             created.next()
                     .tables()
-                    .forEach(table -> next.put(table, created.next().partitionsOf(table.name())));
+                    .forEach(table -> next.put(table, created.next().groupsOf(table.name())));
             created.changes().forEach(change -> next.describe("%s", change));
         }
         return next;

@@ -94,7 +94,7 @@ final class Validation {
     static void checkPartition(String table, int partition) {
         checkTableName(table);
         rejectField(
-                partition < 0 || partition >= TopologyState.MAX_PARTITIONS,
+                partition < 0 || partition > PartitionId.COORDINATOR,
                 ErrorReason.PARTITION_NOT_FOUND,
                 "partition",
                 "there is no partition " + Integer.toUnsignedString(partition) + " in any table; they are numbered"
@@ -173,7 +173,7 @@ final class Validation {
     static PartitionInfo partition(Topology topology, String name, int number) {
         int partitions = table(topology, name).partitions();
         rejectIf(
-                number < 0 || number >= partitions,
+                topology.partition(name, number).isEmpty(),
                 ErrorReason.PARTITION_NOT_FOUND,
                 "table '" + name + "' has "
                         + (partitions == 1 ? "partition 0 only" : "partitions 0 to " + (partitions - 1)) + ", not "
@@ -255,6 +255,7 @@ final class Validation {
 
     /** The human-readable name of a partition. */
     static String name(PartitionId id) {
-        return "partition " + id.partition() + " of table '" + id.table() + "'";
+        return (id.isCoordinator() ? "the coordinator" : "partition " + id.partition()) + " of table '" + id.table()
+                + "'";
     }
 }

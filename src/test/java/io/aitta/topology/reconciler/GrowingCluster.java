@@ -109,6 +109,9 @@ final class GrowingCluster {
     }
 
     long bytesOf(PartitionInfo partition) {
+        if (partition.id().isCoordinator()) {
+            return 0;
+        }
         return tableBytes.getOrDefault(partition.id().table(), 0L)
                 / KeyHash.BUCKETS
                 * Halving.buckets(partition.slots());
@@ -119,6 +122,7 @@ final class GrowingCluster {
                 .mapToLong(node -> topology.partitionsOn(node).stream()
                         .filter(partition ->
                                 tableBytes.containsKey(partition.id().table()))
+                        .filter(partition -> !partition.id().isCoordinator())
                         .mapToLong(partition -> value.applyAsLong(node, partition))
                         .sum())
                 .summaryStatistics();

@@ -92,7 +92,7 @@ class SplitPolicyTest {
     }
 
     @Test
-    void aSinglePartitionTableIsReportedForItsLoadButNotForItsSize() {
+    void aTableThatSplitsOnCommandIsReportedForItsLoadButNotForItsSize() {
         var table = cluster.topology.table("default").orElseThrow();
         var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 4 * GIB, 0, Optional.empty());
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, large)).isEmpty();
@@ -101,9 +101,29 @@ class SplitPolicyTest {
                 .contains("no split can divide 4096 MiB");
         var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0.95, Optional.empty());
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy).orElseThrow())
-                .contains("95 % busy", "alter default --sharded");
+                .contains("95 % busy", "split default --partitions 2 --dry-run");
         assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), busy))
                 .isEmpty();
+    }
+
+    @Test
+    void defaultSplitsOnCommandAndNoFurtherAndItsCoordinatorDisplacesNoPartition() {
+        cluster.tableBytes.put("default", 100 * GIB);
+        cluster.growTo(4);
+        cluster.admin(AdminRequests.splitTable("default", OptionalInt.of(4)));
+        cluster.decide();
+        while (cluster.topology.partitionsOf("default").size() == 1) {
+            assertThat(cluster.topology.coordinatorOf("default")).isEmpty();
+            cluster.step();
+        }
+        assertThat(cluster.topology.coordinatorOf("default"))
+                .as("in the epoch of the first split")
+                .isPresent();
+        cluster.settle();
+        assertThat(cluster.topology.partitionsOf("default")).hasSize(4);
+        assertThat(cluster.topology.table("default").orElseThrow().isSharded()).isFalse();
+        assertThat(cluster.bytesByNode().getMax()).isEqualTo(75 * GIB);
+        assertThat(cluster.primariesByNode().getMax()).isOne();
     }
 
     @Test

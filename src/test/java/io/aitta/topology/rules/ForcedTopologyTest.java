@@ -82,7 +82,23 @@ class ForcedTopologyTest {
         assertThat(Planner.plan(grown, new Planner.Conditions(Set.of(N4, id("n1")), Set.of()))
                         .moves())
                 .extracting(move -> move.partition())
-                .containsExactly(t(0));
+                .containsExactly(cluster.table("default").coordinator(), t(0), t(0).coordinator());
+    }
+
+    @Test
+    void aCoordinatorWithoutASurvivorIsReplacedAndOneWithASurvivorIsRecovered() {
+        var coordinator = t(0).coordinator();
+        var replaced = force(cluster.topology(), Map.of(t(0), LOWER))
+                .topology()
+                .partition(coordinator)
+                .orElseThrow();
+        assertThat(replaced.initialVoters()).containsExactly(N4);
+        assertThat(replaced.term().recoveryEpoch()).isPositive();
+
+        Topology forced = force(cluster.topology(), Map.of(t(0), LOWER, coordinator, SlotRange.ALL))
+                .topology();
+        assertThat(forced.partition(coordinator).orElseThrow().recovering()).isTrue();
+        assertThat(forced.partitionsOf("t")).hasSize(2);
     }
 
     @Test

@@ -253,9 +253,12 @@ class MoveRulesTest {
         cluster.accept(setLearners("default", "z", 1));
         cluster.accept(remove(0, "n4"));
         cluster.accept(end(2, Outcome.DONE));
-        assertThat(planned()).hasSize(15).noneMatch(move -> move.partition().partition() == 0);
+        assertThat(planned())
+                .as("15 partitions and the coordinator")
+                .hasSize(16)
+                .noneMatch(move -> move.partition().partition() == 0);
         cluster.accept(setLearners("default", "z", 1));
-        assertThat(planned()).hasSize(16);
+        assertThat(planned()).hasSize(17);
     }
 
     @Test

@@ -272,7 +272,7 @@ class NodeRulesTest {
     void aNodeWithReplicasIsNotRemovedUnlessItIsPermanentlyLost() {
         Rejection full = cluster.rejected(byAdmin(removeNode(id("n1"), false), cluster.upBut("n1")));
         assertThat(full.reason()).isEqualTo(ErrorReason.NODE_NOT_EMPTY);
-        assertThat(full.message()).contains("17 replica(s)").contains("drain").contains("--force");
+        assertThat(full.message()).contains("18 replica(s)").contains("drain").contains("--force");
         assertThat(cluster.rejected(removeNode(id("n1"), true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
         assertThat(cluster.rejected(removeNode(id("n9"), true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
 

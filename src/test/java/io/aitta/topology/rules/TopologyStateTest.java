@@ -65,7 +65,9 @@ class TopologyStateTest {
         assertThat(topology.partition(PartitionId.META).orElseThrow().voters())
                 .containsExactly(id("n1"), id("n2"), id("n3"));
         assertThat(topology.table("default")).contains(new TableInfo("default", new Epoch(1), 16, 3));
-        assertThat(topology.partitionsOn(id("n2"))).hasSize(17);
+        assertThat(topology.partitionsOn(id("n2")))
+                .as("with _meta and the coordinator")
+                .hasSize(18);
     }
 
     @Test
@@ -221,7 +223,9 @@ class TopologyStateTest {
     void aNewNodeIsUsedForNewTables() {
         accept(new RegisterNode(node("n4", 1)));
         accept(create("t", 16, 3));
-        assertThat(topology.partitionsOn(id("n4"))).hasSize(12);
+        assertThat(topology.partitionsOf("t"))
+                .filteredOn(partition -> partition.isHeldBy(id("n4")))
+                .hasSize(12);
         assertThat(topology.partitionsOf("default")).noneMatch(partition -> partition.isHeldBy(id("n4")));
     }
 

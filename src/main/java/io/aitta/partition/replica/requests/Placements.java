@@ -46,7 +46,15 @@ public interface Placements {
         return holdersOf(partition);
     }
 
-    /** All partitions of the partition's table in the newest topology, by id; empty if the table is not known. */
+    /** Whether the partition's table has a {@linkplain PartitionId#coordinator coordinator} in the newest topology. */
+    default boolean hasCoordinator(PartitionId partition) {
+        return !holdersOf(partition.coordinator()).isEmpty();
+    }
+
+    /**
+     * All partitions of the partition's table in the newest topology, by id, without its coordinator; empty if the table
+     * is not known.
+     */
     default List<PartitionInfo> siblingsOf(PartitionId partition) {
         return List.of();
     }

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static io.aitta.kv.SessionTable.MAX_AHEAD_MILLIS;
 import static io.aitta.kv.SessionTable.MAX_CLIENT_ID_BYTES;
 
+import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
@@ -142,6 +143,18 @@ final class Deduplicator {
             session = sessions.create(stamp.getClientId(), false);
         }
         sessions.remember(session, stamp, keysChecksum, outcome, timestampMillis);
+    }
+
+    /**
+     * Like {@link #remember}, for an operation that the table's coordinator has applied. Its client may have given the
+     * operation up and acknowledged it meanwhile. The outcome is then dropped, because a retry is rejected anyway.
+     */
+    void rememberCommitted(SessionRecord applied, long timestampMillis) {
+        var stamp = applied.getStamp();
+        var session = sessions.find(stamp.getClientId());
+        if (session == null || stamp.getSequence() >= session.acknowledgedBelow()) {
+            remember(stamp, applied.getKeysChecksum(), applied.getOutcome().toByteArray(), timestampMillis);
+        }
     }
 
     private Optional<Outcome> rejectionOf(SessionStamp stamp, long timestampMillis) {

@@ -9,6 +9,7 @@ record Delayed(WriteDelay reason) implements Execution, Verdict {
     static final Delayed ENTRY_FULL = new Delayed(WriteDelay.ENTRY_FULL);
     static final Delayed EXPIRY_DEBT = new Delayed(WriteDelay.EXPIRY_DEBT);
     static final Delayed NO_WORK_MEMORY = new Delayed(WriteDelay.NO_WORK_MEMORY);
+    static final Delayed KEY_LOCKED = new Delayed(WriteDelay.KEY_LOCKED);
     static final Delayed COLD_ROWS = new Delayed(WriteDelay.COLD_ROWS);
 
     /** Whether the operation is deferred: only its own connection waits, and the entry continues with the others. */

@@ -87,6 +87,11 @@ final class EntryBuilder {
         return effects;
     }
 
+    /** The keys as the entry's operations see them. */
+    WriteView keys() {
+        return keys;
+    }
+
     /** Parses bytes that have come from the store. */
     <T> T parse(Parser<T> parser, byte[] bytes) {
         return rows.parse(parser, bytes);
@@ -178,6 +183,19 @@ final class EntryBuilder {
         outcomeBytes = bytes;
         operations++;
         return true;
+    }
+
+    /** Whether an operation of this size fits, before it has run. */
+    boolean fits(long moreBytes) {
+        return isEmpty() || bytes() + moreBytes <= capacity.maxBytes;
+    }
+
+    /** Adds the outcome of an operation that cannot be undone, whether or not the outcome fits. */
+    Verdict answerRegardless(Outcome outcome) {
+        byte[] encoded = outcome.toByteArray();
+        outcomeBytes += encoded.length;
+        operations++;
+        return new Verdict.Answered(encoded, false);
     }
 
     /** Counts the bytes that the session of a lane adds to the entry. */

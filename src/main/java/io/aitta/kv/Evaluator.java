@@ -50,6 +50,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An operation of that prefix may be <em>deferred</em> instead of waiting for the disk: see {@link Deferral}.
  *
+ * <p>An operation that needs a key which the table's coordinator has locked is set aside in the same way: see
+ * {@link PartitionLocks}.
+ *
  * <p>An entry ({@link EntryBuilder}) is filled in three steps: with the results of the blocked commands that are ready
  * ({@link WaiterService}), with a removal of expired keys if one is due ({@link ExpiryDebt}), and with the requests
  * ({@link RequestEvaluator}).
@@ -103,6 +106,8 @@ public final class Evaluator {
      * @param bugs unexpected exceptions from operations, for the caller to log. These operations were rejected
      * @param delay why the first request without a response was not begun; empty if all requests were begun
      * @param expiredKeys the number of expired keys that the entry removes
+     * @param recalled the connections whose writes have waited for locks that the entry releases. The caller tells
+     *     their lanes, and need not wait for the commit
      */
     public record Result(
             byte[] entry,
@@ -110,7 +115,8 @@ public final class Evaluator {
             Map<ByteString, byte[]> deliveries,
             List<RuntimeException> bugs,
             Optional<WriteDelay> delay,
-            int expiredKeys) {
+            int expiredKeys,
+            List<LockWaits.Connection> recalled) {
         /** The outcomes of the first request. */
         public List<byte[]> outcomes() {
             return responses.isEmpty() ? List.of() : responses.get(0);
@@ -132,6 +138,7 @@ public final class Evaluator {
     private final Deduplicator retries;
     private final Waiters waiters;
     private final WaiterService waiterService;
+    private final PartitionLocks locks;
 
     private LogTail tail;
     private Optional<String> growthRejection = Optional.empty();
@@ -160,6 +167,7 @@ public final class Evaluator {
         retries = new Deduplicator(sessions);
         waiters = new Waiters(heap.pool(HeapShare.WAITERS));
         waiterService = new WaiterService(waiters, new Mailboxes(sessions), settings.ownNode());
+        locks = new PartitionLocks(applied.getLocks(), retries, waiterService, settings.deferral());
     }
 
     // ---- entries ------------------------------------------------------------------------------------------------
@@ -202,6 +210,7 @@ public final class Evaluator {
 
     /** Returns the entry for a split. The evaluator must be discarded afterwards, because its slots are outdated. */
     public byte[] split(Split split) {
+        Invariant.check(!holdsLocks(), "a partition splits while it has locked keys");
         var entry = beginEntry(new EntryBuilder.Capacity(0, 0));
         entry.effects().setSplit(split);
         return EffectsCodec.encode(finish(entry).effects());
@@ -210,6 +219,7 @@ public final class Evaluator {
     private void advanceTime(long nowMillis) {
         clock.advanceToMillis(nowMillis);
         waiterService.advanceTo(nowMillis);
+        locks.advanceTo(nowMillis);
     }
 
     private EntryBuilder beginEntry(EntryBuilder.Capacity capacity) {
@@ -219,6 +229,7 @@ public final class Evaluator {
                 pending.over(store), tail.slots(), settings.timeLimit(), claim, claimsEarly, growthRejection);
         var keys = WriteView.ofEntry(
                 rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
+        keys.respect(locks.locked());
         var runner = new OperationRunner(keys, settings.deferral(), tail.nextPosition(), growthRejection.isPresent());
         return new EntryBuilder(tail, capacity, keys, claim, runner, waiters);
     }
@@ -226,7 +237,7 @@ public final class Evaluator {
     private Result fill(EntryBuilder entry, List<Request> requests) {
         waiterService.serve(entry);
         var admits = expiryDebt.payInto(entry);
-        var evaluated = new RequestEvaluator(entry, admits, retries, waiterService).evaluate(requests);
+        var evaluated = new RequestEvaluator(entry, admits, retries, waiterService, locks).evaluate(requests);
         var end = evaluated.end();
         // An operation that writes expiry times, or that did not even fit beside the removal alone, would be evaluated
         // in vain with each further removal.
@@ -243,7 +254,8 @@ public final class Evaluator {
                 deliveries,
                 built.bugs(),
                 evaluated.delayOfNext(requests.size()),
-                expiredKeysIn(entry.changes()));
+                expiredKeysIn(entry.changes()),
+ locks.waits().takeNotices());
     }
 
     /** Completes an entry, which becomes pending. */
@@ -282,6 +294,22 @@ public final class Evaluator {
     /** Whether the node has memory for another entry before the pending ones are applied. */
     public boolean mayOverlap() {
         return pending.hasCapacity();
+    }
+
+    // ---- locks --------------------------------------------------------------------------------------------------
+
+    /** Whether keys are locked as of the newest entry. A partition must not {@link #split} meanwhile. */
+    public boolean holdsLocks() {
+        return !locks.locked().isEmpty();
+    }
+
+    /**
+     * Makes the Steps of the following entries leave a gap between the locks of two turns, or not.
+     *
+     * @param isWanted whether reads or a split wait for the partition to have no locks
+     */
+    public void yieldLocks(boolean isWanted) {
+        locks.wantGap(isWanted);
     }
 
     // ---- blocked commands ---------------------------------------------------------------------------------------

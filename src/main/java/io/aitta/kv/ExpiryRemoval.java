@@ -50,9 +50,15 @@ final class ExpiryRemoval {
     }
 
     private static List<ExpiryEntry> dueEntries(WriteView keys, int limit) {
-        return keys.following().isPresent()
-                ? List.of()
-                : new DueEntries(keys.rows(), keys.slots(), keys.clockMillis()).take(limit);
+        var locked = keys.rows().locked();
+        if (keys.following().isPresent() || locked.isAll()) {
+            return List.of();
+        }
+        var due = new DueEntries(keys.rows(), keys.slots(), keys.clockMillis()).take(limit);
+        // The coordinator may have read a locked key before it expired, and may yet write it. A later removal gets it.
+        return locked.isEmpty()
+                ? due
+                : due.stream().filter(entry -> !locked.contains(entry.key())).toList();
     }
 
     /**

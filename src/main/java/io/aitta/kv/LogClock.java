@@ -67,6 +67,21 @@ public final class LogClock {
         return millis * MICROS_PER_MILLI + fraction;
     }
 
+    /**
+     * Advances the clock to the time of a write set, if that is later.
+     *
+     * @param shownMicros the latest time that the write set's operations may have shown to a client
+     */
+    void raiseTo(long writtenMillis, long shownMicros) {
+        long latestMillis = Math.max(writtenMillis, millisOf(shownMicros));
+        if (latestMillis > millis) {
+            begin(latestMillis);
+        }
+        if (millisOf(shownMicros) == millis) {
+            firstUnreadFraction = Math.max(firstUnreadFraction, shownMicros - millis * MICROS_PER_MILLI + 1);
+        }
+    }
+
     long millis() {
         return millis;
     }

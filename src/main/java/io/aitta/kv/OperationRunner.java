@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.kv.space.KeyLocked;
 import com.google.common.collect.Iterables;
 import io.aitta.common.Exceptions;
 import io.aitta.common.Invariant;
@@ -86,6 +87,8 @@ final class OperationRunner {
             return failed(ErrorReason.REQUEST_TOO_LARGE, Exceptions.messageOf(exceeded));
         } catch (WorkMemory.Exhausted busy) {
             return Delayed.NO_WORK_MEMORY;
+        } catch (KeyLocked locked) {
+            return Delayed.KEY_LOCKED;
         } catch (WrongPartition foreignKey) {
             return failed(ErrorReason.WRONG_PARTITION, WrongPartition.describe(keys.slots()));
         } catch (RowReader.Failure | Invariant.Broken notOfTheOperation) {
@@ -99,6 +102,12 @@ final class OperationRunner {
     private Outcome outcomeOf(Operation operation) throws Rejected {
         if (rejectsGrowth && Operations.adds(operation)) {
             keys.requireDiskSpace();
+        }
+        var locked = keys.rows().locked();
+        if (!locked.isEmpty() && Operations.keysOf(operation).stream().anyMatch(locked::contains)) {
+            // A script need not touch its declared keys. But the coordinator may be running an earlier attempt of this
+            // very operation, whose outcome is not in the write session until the first key is released.
+            throw new KeyLocked();
         }
         var outcome = Outcome.newBuilder();
         OperationType.of(operation).action().run(operation, keys, outcome);

@@ -146,12 +146,13 @@ public final class Operations {
         return Outcome.KindCase.forNumber(WireFormat.getTagFieldNumber(tag));
     }
 
-    /** Whether a serialized {@code Outcome} is a rejection, of its operation or of the whole batch, or a {@link Deferral}. */
+    /** Whether a serialized {@code Outcome} is a rejection, of its operation or of the whole batch, or was set aside. */
     public static boolean isRejection(byte[] outcome) {
         var kind = kindOf(outcome);
         return kind == Outcome.KindCase.REJECTED
                 || kind == Outcome.KindCase.BATCH_REJECTED
-                || kind == Outcome.KindCase.DEFERRED;
+                || kind == Outcome.KindCase.DEFERRED
+|| kind == Outcome.KindCase.LOCKED;
     }
 
     /** Whether an encoded operation is a {@link #removeExpired removal of expired keys}. */
@@ -193,7 +194,7 @@ public final class Operations {
                 .flatMap(operation -> keysOf(operation).stream().findFirst());
     }
 
-    private static List<ByteString> keysOf(Operation operation) {
+    static List<ByteString> keysOf(Operation operation) {
         return OperationType.of(operation).keys().apply(operation);
     }
 

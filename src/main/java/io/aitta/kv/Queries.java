@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.kv.space.KeyLocked;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ReplyPacker;
@@ -75,6 +76,11 @@ public final class Queries {
             long nowMillis,
             TimeLimit timeLimit,
             WorkMemory memory) {
+        if (get.hasRows()) {
+            return GetOutcome.newBuilder()
+                    .setRows(LockedRows.serve(get.getRows(), rows))
+                    .build();
+        }
         try (var claim = memory.claim()) {
             var packer = get.hasRedis() && get.getMaxReplyBytes() > 0
                     ? new ReplyPacker(get.getMaxReplyBytes(), claim)
@@ -116,7 +122,7 @@ public final class Queries {
             return Replies.error(rejected.reason(), rejected.getMessage());
         } catch (MeteredRows.LimitExceeded exceeded) {
             return Replies.error(exceeded.reason, exceeded.getMessage());
-        } catch (RowReader.Failure | WrongPartition | WorkMemory.Exhausted failure) {
+        } catch (RowReader.Failure | WrongPartition | KeyLocked | WorkMemory.Exhausted failure) {
             throw failure;
         } catch (RuntimeException bug) {
             // A bug in a command must not stop the replica. The node that received the command logs the error.

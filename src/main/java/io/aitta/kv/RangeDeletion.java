@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import io.aitta.common.KeyHash;
+import java.util.function.IntPredicate;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
@@ -36,6 +38,20 @@ final class RangeDeletion {
             });
         }
         return change.setSlots(SlotRanges.encode(owned));
+    }
+
+    /** The part of a {@code RANGE_DELETED} change, planned for a whole table, that concerns one partition. */
+    static Change restrict(Change change, SlotRange owned) {
+        IntPredicate isOwned = bucket -> bucket >= owned.firstBucket() && bucket <= owned.lastBucket();
+        var part = change.toBuilder()
+                .setSlots(SlotRanges.encode(owned))
+                .clearDroppedBuckets()
+                .clearDroppedKeys();
+        change.getDroppedBucketsList().stream().filter(isOwned::test).forEach(part::addDroppedBuckets);
+        change.getDroppedKeysList().stream()
+                .filter(key -> isOwned.test(KeyHash.bucketOf(key.toByteArray())))
+                .forEach(part::addDroppedKeys);
+        return part.build();
     }
 
     private static void planBucket(Change.Builder change, int bucket, KeySpan span, MeteredRows rows) {

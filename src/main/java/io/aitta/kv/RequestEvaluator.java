@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import java.util.HashMap;
+import java.util.Map;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
@@ -23,13 +25,15 @@ import java.util.Set;
  * the {@link Deduplicator}.
  *
  * <p>Whatever holds an operation back returns {@link Delayed}, and this class reacts in one of two ways. A deferral
- * gives the operation and the later operations of its connection the outcome {@code deferred}, and the entry continues.
+ * gives the operation and the later operations of its connection the outcome {@code deferred} or {@code locked}, and the entry continues.
  * Any other delay ends the entry before the operation. Either way, no operation overtakes an earlier one of its
  * connection.
  */
 final class RequestEvaluator {
     private static final byte[] DEFERRED =
             Outcome.newBuilder().setDeferred(true).build().toByteArray();
+
+    private static final byte[] LOCKED = Outcome.newBuilder().setLocked(true).build().toByteArray();
 
     private static final Outcome OUT_OF_TURN =
             Rejected.outcome(ErrorReason.INVALID_SESSION, "the previous batch of the session is not complete");
@@ -38,18 +42,20 @@ final class RequestEvaluator {
     private final ExpiryDebt.Admits admits;
     private final Deduplicator retries;
     private final WaiterService waiters;
+    private final PartitionLocks locks;
 
     /** Only the last response may lack outcomes for some operations of its request. */
     private final List<List<byte[]>> responses = new ArrayList<>();
 
-    /** The connections that have a deferred operation in the current request. */
-    private final Set<Integer> deferredConnections = new HashSet<>();
+    /** The connections that have a deferred operation in the current request, each with that operation's outcome. */
+    private final Map<Integer, byte[]> deferredConnections = new HashMap<>();
 
-    RequestEvaluator(EntryBuilder entry, ExpiryDebt.Admits admits, Deduplicator retries, WaiterService waiters) {
+    RequestEvaluator(EntryBuilder entry, ExpiryDebt.Admits admits, Deduplicator retries, WaiterService waiters, PartitionLocks locks) {
         this.entry = entry;
         this.admits = admits;
         this.retries = retries;
         this.waiters = waiters;
+        this.locks = locks;
     }
 
     /**
@@ -112,7 +118,7 @@ final class RequestEvaluator {
         for (byte[] operation : request.operations()) {
             int tag = request.tags().isEmpty() ? 0 : request.tags().get(outcomes.size());
             if (!request.loading().isEmpty() && request.loading().contains(outcomes.size())) {
-                deferredConnections.add(Deferral.connectionOf(tag));
+                deferredConnections.putIfAbsent(Deferral.connectionOf(tag), DEFERRED);
             }
             var verdict = addInOrder(operation, tag);
             if (!(verdict instanceof Verdict.Answered answered)) {
@@ -120,6 +126,9 @@ final class RequestEvaluator {
                 break;
             }
             outcomes.add(answered.outcome());
+            if (request.stamp() != null) {
+                locks.waits().onOutcome(request.stamp().getClientId(), tag, answered.outcome() == LOCKED);
+            }
             kept.addOutcomes(
                     answered.isInOwnSession() ? ByteString.EMPTY : UnsafeByteOperations.unsafeWrap(answered.outcome()));
             waiters.serve(entry);
@@ -184,13 +193,15 @@ final class RequestEvaluator {
         if (entry.hasOutcomes() && entry.isFull() || !entry.isEmpty() && waiters.hasReadyWaiter()) {
             return Delayed.ENTRY_FULL;
         }
-        if (!deferredConnections.isEmpty() && deferredConnections.contains(Deferral.connectionOf(tag))) {
-            return entry.answer(DEFERRED);
+        byte[] ofEarlier = deferredConnections.isEmpty() ? null : deferredConnections.get(Deferral.connectionOf(tag));
+        if (ofEarlier != null) {
+            return entry.answer(ofEarlier);
         }
         var verdict = add(operation, Deferral.mayDefer(tag));
         if (verdict instanceof Delayed delayed && delayed.isDeferral()) {
-            deferredConnections.add(Deferral.connectionOf(tag));
-            return entry.answer(DEFERRED);
+            byte[] outcome = delayed.reason() == WriteDelay.KEY_LOCKED ? LOCKED : DEFERRED;
+            deferredConnections.put(Deferral.connectionOf(tag), outcome);
+            return entry.answer(outcome);
         }
         return verdict;
     }
@@ -202,6 +213,9 @@ final class RequestEvaluator {
         if (operation == null) {
             String message = "the operation does not decode, or lacks its kind, a key or a condition's kind";
             return entry.answer(Rejected.outcome(ErrorReason.MALFORMED_OPERATION, message));
+        }
+        if (operation.hasStep()) {
+            return locks.step(operation.getStep(), entry);
         }
         // Check the slots before looking up the session: the remembered outcome may come from an attempt that
         // covered fewer slots.

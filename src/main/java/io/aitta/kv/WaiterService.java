@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import io.aitta.proto.record.v1.Locks;
+import io.aitta.kv.space.LockedKeys;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
@@ -158,6 +160,11 @@ final class WaiterService {
     /** Whether a waiter may have an element, and must be tried before any other operation can take that element. */
     boolean hasReadyWaiter() {
         return waiters.next() != null;
+    }
+
+    /** Whether a waiter is about to take an element of these keys, which must therefore not be locked yet. */
+    boolean isAboutToPop(Locks wanted) {
+        return hasReadyWaiter() || waiters.holdsElementsOf(key -> wanted.getAll() || wanted.getKeysList().contains(key));
     }
 
     /**

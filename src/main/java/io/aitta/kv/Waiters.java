@@ -202,6 +202,11 @@ final class Waiters {
         return !held.isEmpty();
     }
 
+    /** Whether an element of a key that meets the condition is held for a waiter. */
+    boolean holdsElementsOf(Predicate<ByteString> keys) {
+        return held.stream().anyMatch(queue -> keys.test(queue.key));
+    }
+
     Iterable<Lane> lanes() {
         return lanes.values();
     }

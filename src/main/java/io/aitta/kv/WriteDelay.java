@@ -62,6 +62,8 @@ public enum WriteDelay {
 
     /** The rows of the write, or of an earlier write of its connection, are not in memory: see {@link Deferral}. */
     COLD_ROWS(Resumer.NOTICE),
+    /** The write, or an earlier write of its connection, needs a locked key: see {@link PartitionLocks}. */
+    KEY_LOCKED(Resumer.NOTICE),
 
     /** A split has moved the write's slots to another partition. */
     MISROUTED(Resumer.NEXT_BATCH),
@@ -159,11 +161,20 @@ public enum WriteDelay {
         return delay != null && delay.resumer != Resumer.DELIVERY;
     }
 
+    /** Whether a serialized {@code Outcome} says that its operation has not run, and waits for a notice. */
+    public static boolean isSetAside(byte[] outcome) {
+        var kind = Operations.kindOf(outcome);
+        return kind == Outcome.KindCase.DEFERRED || kind == Outcome.KindCase.LOCKED;
+    }
+
     /** The delay that the serialized {@code Outcome} of one operation stands for; null if the outcome is final. */
     public static @Nullable WriteDelay ofOutcome(byte[] outcome) {
         var kind = Operations.kindOf(outcome);
         if (kind == Outcome.KindCase.DEFERRED) {
             return COLD_ROWS;
+        }
+        if (kind == Outcome.KindCase.LOCKED) {
+            return KEY_LOCKED;
         }
         if (kind == Outcome.KindCase.WAITING) {
             return BLOCKED;

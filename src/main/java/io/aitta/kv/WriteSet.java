@@ -134,6 +134,21 @@ final class WriteSet {
         flushedVersion = newestVersion;
     }
 
+    /**
+     * Adds a change that the table's coordinator has committed. Its version is above that of its key, but other keys may
+     * have been written with higher versions while the key was locked.
+     */
+    void addCommitted(Change change) {
+        checkRunning();
+        changes.add(change);
+    }
+
+    /** Raises the revision to that of the coordinator, so that later writes get higher versions than its changes. */
+    void raiseRevision(long committed) {
+        checkRunning();
+        revision = Math.max(revision, committed);
+    }
+
     private void checkRunning() {
         Invariant.check(state == State.RUNNING, "a write is not part of an operation");
     }

@@ -1,5 +1,8 @@
 package io.aitta.kv;
 
+import io.aitta.kv.space.LockedKeys;
+import io.aitta.proto.record.v1.ChangeOrBuilder;
+import io.aitta.proto.record.v1.TurnWrites;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -294,9 +297,13 @@ final class WriteView extends KeySpace {
         long newestVersion = writes.hasWritten() ? version() : revision();
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
         add(RangeDeletion.plan(change, slots(), rows()).setDropsAllFields(mayHoldCollections));
+        noteRangeRemoval(change, newestVersion);
+    }
+
+    private void noteRangeRemoval(ChangeOrBuilder change, long newestVersion) {
         change.getDroppedKeysList().forEach(key -> writes.removed(Removal.ofKey(key, newestVersion)));
         change.getDroppedBucketsList().forEach(bucket -> writes.removed(Removal.ofBucket(bucket, newestVersion)));
-        if (span.equals(KeySpan.ALL)) {
+        if (change.getKey().isEmpty() && change.getTo().isEmpty()) {
             writes.removedAll(newestVersion);
         }
     }
@@ -320,6 +327,36 @@ final class WriteView extends KeySpace {
         hold(message.getSerializedSize());
         writes.publish(message);
         return subscribers.applyAsInt(message);
+    }
+
+    // ---- transactions across partitions ------------------------------------------------------------------------
+
+    /** Sets the keys that the following operations must not touch. */
+    void respect(LockedKeys locked) {
+        rows().respect(locked);
+        forgetCachedRow();
+    }
+
+    /**
+     * Makes a committed write set the current operation, which must then be committed too.
+     *
+     * @param changes the write set's changes, restricted to this partition's slots
+     */
+    void adopt(TurnWrites committed, List<Change> changes) {
+        writes.raiseRevision(committed.getRevision());
+        clock.raiseTo(committed.getTimestampMillis(), committed.getTimeMicros());
+        for (var change : changes) {
+            writes.raiseRevision(change.getVersion());
+            mayHoldCollections |= change.getFieldCount() > 0;
+            rows().writeCommitted(change, CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
+            writes.addCommitted(change);
+            switch (change.getKind()) {
+                case DELETE, EXPIRED -> writes.removed(Removal.ofKey(change.getKey(), change.getVersion()));
+                case RANGE_DELETED -> noteRangeRemoval(change, change.getVersion());
+                default -> {}
+            }
+        }
+        forgetCachedRow();
     }
 
     // ---- importing from a Redis server -------------------------------------------------------------------------

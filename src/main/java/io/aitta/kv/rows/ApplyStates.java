@@ -1,5 +1,6 @@
 package io.aitta.kv.rows;
 
+import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -34,6 +35,10 @@ public final class ApplyStates {
             }
         }
         following.ifPresentOrElse(state::setFollowing, state::clearFollowing);
+        if (effects.hasLocks()) {
+            // A copy: the keys are views of the whole entry.
+            state.setLocks(effects.getLocks().toBuilder().clearKeys().addAllKeys(effects.getLocks().getKeysList().stream().map(key -> ByteString.copyFrom(key.asReadOnlyByteBuffer())).toList()));
+        }
         if (effects.hasSplit()) {
             var owned = SlotRanges.of(state);
             var departing = SlotRanges.decode(effects.getSplit().getSlots());

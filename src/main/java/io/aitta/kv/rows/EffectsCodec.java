@@ -21,6 +21,9 @@ public final class EffectsCodec {
     /** The version of an entry that writes or unpacks {@code PackedRows}. */
     public static final int PACKED_RECORD_VERSION = 8;
 
+    /** The version of an entry that changes the locks of transactions across partitions. */
+    public static final int LOCKS_RECORD_VERSION = 9;
+
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
@@ -30,7 +33,7 @@ public final class EffectsCodec {
                 version = PACKED_RECORD_VERSION;
             }
         }
-        return effects.setRecordVersion(version).build().toByteArray();
+        return effects.setRecordVersion(effects.hasLocks() ? LOCKS_RECORD_VERSION : version).build().toByteArray();
     }
 
     /**
@@ -45,10 +48,10 @@ public final class EffectsCodec {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
         }
-        if (effects.getRecordVersion() != RECORD_VERSION && effects.getRecordVersion() != PACKED_RECORD_VERSION) {
+        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > LOCKS_RECORD_VERSION) {
             throw new IllegalArgumentException("a log entry has record version "
                     + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads versions "
-                    + RECORD_VERSION + " and " + PACKED_RECORD_VERSION);
+                    + RECORD_VERSION + " to " + LOCKS_RECORD_VERSION);
         }
         return effects;
     }

@@ -1,5 +1,6 @@
 package io.aitta.kv.space;
 
+import io.aitta.proto.record.v1.Change;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowBatch;
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The rows that the operations of one log entry read and write, and the one place that limits their work. An operation
  * that exceeds a limit is aborted with {@link LimitExceeded} at once, whatever it was doing. One that touches a row of
- * another partition is aborted with {@link WrongPartition}.
+ * another partition is aborted with {@link WrongPartition}, and one that touches a locked row with {@link KeyLocked}.
  */
 public final class MeteredRows implements RowReader, RowLayout.Writer {
 
@@ -94,6 +95,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     private final boolean claimsEarly;
     private final Optional<String> growthRejection;
 
+    private LockedKeys locked = LockedKeys.NONE;
     private int maxBytes = SizeLimits.DEFAULT_REQUEST;
 
     /** How many more bytes the current operation may {@link #hold} before it must claim more {@link WorkMemory}. */
@@ -170,6 +172,53 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     public SlotRange slots() {
         return slots;
+    }
+
+    public LockedKeys locked() {
+        return locked;
+    }
+
+    /** Sets the keys that the following operations must not touch. */
+    public void respect(LockedKeys next) {
+        locked = next;
+    }
+
+    /**
+     * Writes the rows of a change that the table's coordinator has committed. The change counts toward the size of the
+     * entry, but no limit applies, because a committed change cannot be rejected.
+     */
+    public void writeCommitted(Change change, int loggedBytes) {
+        logBytes += loggedBytes;
+        RowLayout.write(change, new RowLayout.Writer() {
+            @Override
+            public void put(byte[] key, byte[] row) {
+                rowBytes += key.length + row.length + ROW_OVERHEAD;
+                batch.put(key, row);
+            }
+
+            @Override
+            public void delete(byte[] key) {
+                rowBytes += key.length + ROW_OVERHEAD;
+                batch.delete(key);
+            }
+
+            @Override
+            public void deleteRange(byte[] from, byte[] to) {
+                rowBytes += from.length + to.length + ROW_OVERHEAD;
+                batch.deleteRange(from, to);
+            }
+        });
+    }
+
+    /** Returns {@code rowKey} unchanged, unless the row belongs to another partition or is locked. */
+    private byte[] checked(byte[] rowKey) {
+        return locked.check(WrongPartition.check(rowKey, slots));
+    }
+
+    /** Returns {@code from} unchanged, unless the range begins in another partition or has a locked row. */
+    private byte[] checked(byte[] from, byte[] to) {
+        locked.checkRange(WrongPartition.check(from, slots), to);
+        return from;
     }
 
     RuntimeException timeLimitExceeded() {
@@ -317,6 +366,11 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         checkedNanos = timeLimit.clock().getAsLong();
     }
 
+    /** The message with which operations that add data are rejected; empty if no disk is nearly full. */
+    public Optional<String> growthRejection() {
+        return growthRejection;
+    }
+
     void requireDiskSpace() {
         if (growthRejection.isPresent()) {
             throw new LimitExceeded(ErrorReason.DISK_FULL, growthRejection.get());
@@ -378,7 +432,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     @Override
     public byte @Nullable [] get(byte[] key) {
         beginRead();
-        byte[] row = view.get(WrongPartition.check(key, slots));
+        byte[] row = view.get(checked(key));
         countRead(key, row);
         return row;
     }
@@ -386,7 +440,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         beginRead();
-        boolean isStopped = view.visit(WrongPartition.check(from, slots), to, reverse, (key, row) -> {
+        boolean isStopped = view.visit(checked(from, to), to, reverse, (key, row) -> {
             countRead(key, row);
             boolean continues = visitor.test(key, row);
             beginRead();
@@ -406,18 +460,18 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     @Override
     public void put(byte[] key, byte[] row) {
         countWritten(key.length + row.length);
-        batch.put(WrongPartition.check(key, slots), row);
+        batch.put(checked(key), row);
     }
 
     @Override
     public void delete(byte[] key) {
         countWritten(key.length);
-        batch.delete(WrongPartition.check(key, slots));
+        batch.delete(checked(key));
     }
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
         countWritten(from.length + to.length);
-        batch.deleteRange(WrongPartition.check(from, slots), to);
+        batch.deleteRange(checked(from, to), to);
     }
 }

@@ -1,0 +1,222 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.LockedKeys;
+import io.aitta.proto.record.v1.AppliedWrites;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Locks;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Step;
+import io.aitta.proto.record.v1.StepOutcome;
+import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.record.v1.TurnWrites;
+import java.util.LinkedHashSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A partition's side of transactions across partitions, at its primary. The table's coordinator works in numbered turns. It
+ * sends the partition a {@link Step} that locks keys, evaluates its requests over their rows, commits the changes in its own
+ * log, and sends them as a <em>write set</em> with the Step of a later turn. The partition follows these rules:
+ *
+ * <ol>
+ *   <li>A Step whose turn is below the stored turn, the <em>fence</em>, has no effect.
+ *   <li>A write set is applied only if it belongs to the turn whose locks the partition holds. Otherwise it was applied
+ *       before.
+ *   <li>A Step of a new turn releases the old locks, in the same log entry as it applies the write set. Nothing else
+ *       releases a lock.
+ *   <li>No other operation touches a locked key ({@link LockedKeys}).
+ * </ol>
+ *
+ * <p>Usually that entry also takes the new locks. But if requests have waited for the old locks, or a split is due, the
+ * Step <em>yields</em>: it takes no locks, and the coordinator sends it again. So a key that every turn locks cannot starve
+ * the partition's own requests.
+ *
+ * <p>The locks and the fence are part of the log ({@code Effects.locks}) and of the apply state, so they survive failovers
+ * and are in snapshots. Not thread-safe.
+ */
+final class PartitionLocks {
+    /**
+     * How long the Steps of one turn yield at most. It covers a round trip between continents. A recalled connection that
+     * never returns, because its node has died, delays the coordinator once by this time.
+     */
+    static final long MAX_YIELD_MILLIS = 250;
+
+    private final Deduplicator retries;
+    private final WaiterService waiters;
+    private final StepResponder responder;
+    private final LockWaits waits = new LockWaits();
+
+    /** As of the newest entry. Invariant: the turn never decreases, and within a turn no lock is released. */
+    private LockedKeys locked;
+
+    /** See {@link Evaluator#yieldLocks}. */
+    private boolean isGapWanted;
+
+    private long wallClockMillis;
+
+    /** The turn that has last yielded, and the wall clock when it first did. */
+    private @Nullable Turn yieldingTurn;
+
+    private long yieldingSinceMillis;
+
+    PartitionLocks(Locks applied, Deduplicator retries, WaiterService waiters, Deferral deferral) {
+        this.locked = new LockedKeys(applied);
+        this.retries = retries;
+        this.waiters = waiters;
+        this.responder = new StepResponder(retries, deferral);
+    }
+
+    LockedKeys locked() {
+        return locked;
+    }
+
+    LockWaits waits() {
+        return waits;
+    }
+
+    void advanceTo(long nowMillis) {
+        wallClockMillis = nowMillis;
+    }
+
+    void wantGap(boolean isWanted) {
+        isGapWanted = isWanted;
+    }
+
+    /** Evaluates a Step. Evaluating it again, at any later time, does no harm. */
+    Verdict step(Step step, EntryBuilder entry) {
+        int order = LockedKeys.TURN_ORDER.compare(step.getTurn(), fence());
+        if (order < 0) {
+            return entry.answer(outcome(StepOutcome.newBuilder().setStatus(StepOutcome.Status.FENCED), entry));
+        }
+        boolean appliesWrites =
+                order > 0 && step.hasWrites() && locked.areHeldBy(step.getWrites().getTurn());
+        if (appliesWrites && !hasCapacityFor(step.getWrites(), entry)) {
+            return Delayed.ENTRY_FULL;
+        }
+        if (appliesWrites) {
+            apply(step.getWrites(), entry);
+        }
+        if (order > 0) {
+            store(Locks.newBuilder().setTurn(step.getTurn()).build(), entry);
+            waits.recall();
+            // An element of the write set goes to the oldest waiter, before the next turn can take it.
+            waiters.serve(entry);
+        }
+        return entry.answerRegardless(outcome(lock(step, entry), entry));
+    }
+
+    private Turn fence() {
+        return locked.message().getTurn();
+    }
+
+    private Outcome outcome(StepOutcome.Builder outcome, EntryBuilder entry) {
+        return Outcome.newBuilder()
+                .setStep(outcome.setSlots(SlotRanges.encode(entry.slots())).setTurn(fence()))
+                .build();
+    }
+
+    private void store(Locks next, EntryBuilder entry) {
+        if (!next.equals(locked.message())) {
+            locked = new LockedKeys(next);
+            entry.effects().setLocks(next);
+            entry.keys().respect(locked);
+        }
+    }
+
+    // ---- write sets ---------------------------------------------------------------------------------------------
+
+    /** An entry has at most one write set, so that a backup can stop between any two turns. */
+    private static boolean hasCapacityFor(TurnWrites writes, EntryBuilder entry) {
+        return entry.fits(writes.getSerializedSize()) && !entry.effects().hasAppliedWrites();
+    }
+
+    private void apply(TurnWrites writes, EntryBuilder entry) {
+        List<Change> changes = writes.getChangesList().stream()
+                .map(change -> ownPartOf(change, entry.slots()))
+                .toList();
+        if (!changes.isEmpty()) {
+            entry.effects()
+                    .setAppliedWrites(AppliedWrites.newBuilder()
+                            .setTurn(writes.getTurn())
+                            .setTimestampMillis(writes.getTimestampMillis())
+                            .setPartitions(writes.getPartitions())
+                            .setFirstChange(entry.changes().size())
+                            .setChanges(changes.size()));
+        }
+        entry.keys().begin(Integer.MAX_VALUE);
+        entry.keys().adopt(writes, changes);
+        entry.commit();
+        for (var applied : writes.getSessionsList()) {
+            entry.countSessionOverhead(applied.getSerializedSize());
+            retries.rememberCommitted(applied, entry.timestampMillis());
+        }
+    }
+
+    private Change ownPartOf(Change change, SlotRange owned) {
+        if (change.getKind() == Change.Kind.RANGE_DELETED) {
+            Invariant.check(locked.isAll(), "a write set deletes a range, but its turn has not locked all keys");
+            return RangeDeletion.restrict(change, owned);
+        }
+        Invariant.check(
+                change.hasFollowing() || owns(owned, change.getKey()) && locked.contains(change.getKey()),
+                "a write set changes a key that its turn has not locked in this partition");
+        return change;
+    }
+
+    // ---- locking ------------------------------------------------------------------------------------------------
+
+    /** Takes all locks of a Step of the current turn, or none. */
+    private StepOutcome.Builder lock(Step step, EntryBuilder entry) {
+        var owned = entry.slots();
+        if (step.hasAll() && !step.getAll().equals(SlotRanges.encode(owned))
+                || !step.getKeysList().stream().allMatch(key -> owns(owned, key))) {
+            return StepOutcome.newBuilder().setStatus(StepOutcome.Status.MOVED);
+        }
+        var next = withLocksOf(step);
+        // A Step that adds to the locks of its turn never yields: whoever waits would meet the earlier locks again.
+        if (locked.isEmpty() && LockedKeys.holdsAny(next)) {
+            if (mustYield(next)) {
+                return StepOutcome.newBuilder().setStatus(StepOutcome.Status.YIELDED);
+            }
+            waits.forgetRecalled();
+        }
+        store(next, entry);
+        entry.keys().respect(LockedKeys.NONE);
+        var granted = responder.grant(step, entry);
+        entry.keys().respect(locked);
+        return granted;
+    }
+
+    private static boolean owns(SlotRange owned, ByteString key) {
+        int bucket = KeyHash.bucketOf(key.toByteArray());
+        return bucket >= owned.firstBucket() && bucket <= owned.lastBucket();
+    }
+
+    private Locks withLocksOf(Step step) {
+        var next = Locks.newBuilder().setTurn(step.getTurn());
+        if (step.hasAll() || locked.isAll()) {
+            return next.setAll(true).build();
+        }
+        var keys = new LinkedHashSet<>(locked.message().getKeysList());
+        // Copies: a key is a view of the whole Step, which may have a large write set.
+        step.getKeysList().forEach(key -> keys.add(ByteString.copyFrom(key.asReadOnlyByteBuffer())));
+        return next.addAllKeys(keys).build();
+    }
+
+    private boolean mustYield(Locks wanted) {
+        if (!isGapWanted && !waits.hasRecalled() && !waiters.isAboutToPop(wanted)) {
+            return false;
+        }
+        if (!wanted.getTurn().equals(yieldingTurn)) {
+            yieldingTurn = wanted.getTurn();
+            yieldingSinceMillis = wallClockMillis;
+        }
+        return Math.abs(wallClockMillis - yieldingSinceMillis) < MAX_YIELD_MILLIS;
+    }
+}

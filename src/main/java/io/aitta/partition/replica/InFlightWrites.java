@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.WriteDelay;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
 import io.aitta.metrics.ReplicaMetrics;
@@ -92,7 +93,7 @@ public final class InFlightWrites {
         int operations = 0;
         for (var write : writes) {
             for (byte[] outcome : write.outcomes()) {
-                operations += Deferral.isDeferred(outcome) ? 0 : 1;
+                operations += WriteDelay.isSetAside(outcome) ? 0 : 1;
             }
             // A FAST write that is rejected waits for the commit, so that the client sees the rejection.
             if (write.write().fast() && write.outcomes().stream().noneMatch(Operations::isRejection)) {

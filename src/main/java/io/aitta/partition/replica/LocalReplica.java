@@ -83,6 +83,8 @@ public final class LocalReplica implements SnapshotSource {
 
     /** Whether writes must wait until {@link ColdWrites} has loaded the write sessions. */
     volatile boolean isLoadingSessions;
+    /** Whether reads wait in the {@link ReadQueue} for the release of a lock, so that the coordinator must yield. */
+    volatile boolean readsWaitAtLock;
 
     @SuppressWarnings("NullAway.Init") // See logStarted.
     private volatile ActorRef<ReplicaLog.Command> log;

@@ -1,5 +1,8 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.LockWaits;
+import io.aitta.kv.WriteDelay;
+import java.util.HashMap;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -82,6 +85,10 @@ class Proposer {
     private @Nullable Term term;
 
     private boolean isSplitting;
+    private boolean isSplitDue;
+
+    /** Where to send the notices for the writes that wait at a lock, by the id of their lane's write session. */
+    private final Map<ByteString, Requester> lanesAtLock = new HashMap<>();
 
     /**
      * The parked polls, by lane id. A lane polls the primary for the results of its blocked clients, and gets a
@@ -131,6 +138,16 @@ class Proposer {
         return isSplitting;
     }
 
+    /** Whether keys are locked as of the newest entry. Only if the primary {@link #mayEvaluate}. */
+    boolean holdsLocks() {
+        return evaluator != null ? evaluator.holdsLocks() : !local.reads().lockedKeys().isEmpty();
+    }
+
+    /** While a split is due, the coordinator's Steps yield, because no lock may span a split. */
+    final void setSplitDue(boolean isDue) {
+        isSplitDue = isDue;
+    }
+
     /** Whether the next batch may be evaluated before the earlier entries are committed. */
     boolean mayOverlap() {
         return evaluator != null && evaluator.mayOverlap();
@@ -146,6 +163,7 @@ class Proposer {
                 local.id().equals(PartitionId.META)
                         ? Optional.empty()
                         : local.resources().disks().growthRejection(status.membership()));
+        current.yieldLocks(isSplitDue || local.readsWaitAtLock);
         var batches = new ArrayList<Replica.Write>(writes.size());
         writes.stream().filter(write -> !park(write, current)).forEach(batches::add);
         if (batches.isEmpty() && !current.hasNews()) {
@@ -166,12 +184,15 @@ class Proposer {
             var loading = requests.get(evaluated.size()).loading();
             evaluated.add(new Evaluated(write, write.sinceNanos(), outcomes));
             for (int i = 0; i < outcomes.size(); i++) {
-                if (!Deferral.isDeferred(outcomes.get(i))) {
+                if (!WriteDelay.isSetAside(outcomes.get(i))) {
                     operations.add(write.operations().get(i));
+                } else if (!Deferral.isDeferred(outcomes.get(i))) {
+                    noteLockWait(write);
                 }
             }
             coldWrites.loadDeferred(write, outcomes, loading);
         }
+        recall(result.recalled(), current);
         if (result.isStarved()) {
             batches.remove(evaluated.size()).reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
         }
@@ -182,6 +203,27 @@ class Proposer {
         polls.keySet().removeIf(lane -> !current.hasLane(lane));
         local.load().evaluated(operations, beginNanos, System.nanoTime());
         return new Proposal(result.entry(), evaluated, rest, result.expiredKeys());
+    }
+
+    private void noteLockWait(Replica.Write write) {
+        local.resources().counters().lockWaits().increment();
+        var stamp = write.stamp();
+        if (stamp != null) {
+            lanesAtLock.put(stamp.getClientId(), write.replyTo());
+        }
+    }
+
+    /** Tells lanes that their writes may be sent again, because the locks are released. */
+    private void recall(List<LockWaits.Connection> connections, Evaluator current) {
+        for (var connection : connections) {
+            var lane = lanesAtLock.get(connection.lane());
+            if (lane != null) {
+                lane.tell(new Replica.Loaded(local.id(), connection.number()));
+            }
+        }
+        if (!current.holdsLocks()) {
+            lanesAtLock.clear();
+        }
     }
 
     /**
@@ -249,6 +291,7 @@ class Proposer {
     private void discardEvaluator() {
         close();
         evaluator = null;
+        lanesAtLock.clear();
         endPolls(poll -> true);
     }
 

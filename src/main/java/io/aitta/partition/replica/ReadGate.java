@@ -1,5 +1,9 @@
 package io.aitta.partition.replica;
 
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.requests.Query;
+import io.aitta.kv.space.KeyLocked;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -32,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Every read checks its condition, takes a snapshot of the store, and checks the condition again. The condition is a
  * valid lease, or data that is fresh enough for the read level. A check of the lease loads the {@link ReplicaStatus}
- * once, and reads the clock only afterwards. {@link ReplicaProgress} has the rules for the writer. Thread-safe.
+ * once, and reads the clock only afterwards. {@link ReplicaProgress} has the rules for the writer. A read that meets a locked key waits: see {@link ReadLocks}. Thread-safe.
  */
 public final class ReadGate {
     /**
@@ -63,6 +67,7 @@ public final class ReadGate {
     private final NodeId self;
     private final PartitionId id;
     private final ReplicaStore store;
+    private final ReadLocks locks;
     private final ReplicaProgress progress;
     private final NodeResources resources;
     private final NodeClock clock;
@@ -74,6 +79,7 @@ public final class ReadGate {
         this.self = self;
         this.id = id;
         this.store = store;
+        this.locks = new ReadLocks(store);
         this.progress = progress;
         this.resources = resources;
         this.clock = resources.clock();
@@ -119,10 +125,28 @@ public final class ReadGate {
      *     actor, which loads its rows
      */
     public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
-        return resources
+        try {
+            return resources
                 .coldReads()
                 .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
                 .filter(reading -> acceptsPart || reading.outcomes().size() == gets.size());
+        } catch (KeyLocked locked) {
+            return Optional.empty();
+        }
+    }
+
+    /** The keys that a transaction across partitions has locked, as of the applied index. */
+    public LockedKeys lockedKeys() {
+        return locks.applied();
+    }
+
+    /** Whether a query is the beginning of a scan or a count that must wait for the release of a lock. */
+    public boolean waitsForLock(Query query, ReadLevel level) {
+        if (query instanceof ScanQuery scan) {
+            // A backup reads everything, and completes the transactions that it finds from the binlog.
+            return scan.snapshot().isEmpty() && !scan.everything() && locks.holdsBack(scan.selection(), level);
+        }
+        return query instanceof Query.Count count && locks.holdsBack(count.selection(), level);
     }
 
     private Optional<Reading> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
@@ -143,9 +167,10 @@ public final class ReadGate {
      * Reads keys, if this replica may serve the read without asking other replicas. Returns empty otherwise.
      *
      * @throws io.aitta.kv.space.WrongPartition if this replica does not own all of the keys
+     * @throws KeyLocked if the read must wait for the release of a lock
      */
     public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
-        return readChecked(level, permission -> readApplied(gets, permission), unused -> {});
+        return readChecked(level, permission -> readApplied(gets, level, permission), unused -> {});
     }
 
     /**
@@ -156,22 +181,22 @@ public final class ReadGate {
     public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
         return gets.stream().allMatch(Queries::needsOnlyValue)
                 ? read(gets, level)
-                : readChecked(level, permission -> readForOneTurn(gets, permission), unused -> {});
+                : readChecked(level, permission -> readForOneTurn(gets, level, permission), unused -> {});
     }
 
-    private Reading readForOneTurn(List<GetOperation> gets, Permission permission) {
+    private Reading readForOneTurn(List<GetOperation> gets, ReadLevel level, Permission permission) {
         long begun = clock.nanos();
         var outcomes = new ArrayList<GetOutcome>();
         long bytes = 0;
         do {
             GetOutcome outcome;
             try {
-                outcome = readApplied(List.of(gets.get(outcomes.size())), permission)
+                outcome = readApplied(List.of(gets.get(outcomes.size())), level, permission)
                         .outcomes()
                         .get(0);
-            } catch (RowReader.NotCached cold) {
+            } catch (RowReader.NotCached | KeyLocked mustWait) {
                 if (outcomes.isEmpty()) {
-                    throw cold;
+                    throw mustWait;
                 }
                 break;
             }
@@ -332,8 +357,8 @@ public final class ReadGate {
         return now != null && now.membership().contains(self);
     }
 
-    private Reading readApplied(List<GetOperation> gets, Permission permission) {
-        var outcomes = store.get(gets, clock.millis(), permission::recheck);
+    private Reading readApplied(List<GetOperation> gets, ReadLevel level, Permission permission) {
+        var outcomes = locks.get(gets, level, clock.millis(), permission::recheck);
         readsServed.add(outcomes.size());
         return new Reading(outcomes, progress.newestIndex(), permission.isLease);
     }

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.space.KeyLocked;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.WorkMemory;
@@ -35,6 +37,12 @@ final class ReadQueue {
      */
     static final Duration SESSION_TIMEOUT = Duration.ofMillis(10);
 
+    /**
+     * How long a read of several keys waits at a lock. The keys may belong to different clients, which must not all wait for a
+     * lock that stays. The router sends the read again, each client's key by itself.
+     */
+    private static final long SHARED_LOCK_WAIT_NANOS = Duration.ofMillis(100).toNanos();
+
     private final LocalReplica local;
     private final ReplicaContext context;
     private final ReplicaLimits limits;
@@ -43,6 +51,11 @@ final class ReadQueue {
     /** Session reads waiting for this replica to apply more of the log. */
     private final PriorityQueue<Replica.Read> sessions =
             new PriorityQueue<>(Comparator.comparingLong(ReadQueue::sessionIndex));
+
+    /** Reads that wait at the primary for the release of a lock, in arrival order. */
+    private final ArrayDeque<Replica.Read> atLock = new ArrayDeque<>();
+    /** The reads in {@link #atLock} need not be tried again until the locks differ from these. */
+    private LockedKeys triedLocks = LockedKeys.NONE;
 
     /** The number of reads whose rows the I/O threads are loading. */
     private final AtomicInteger loading = new AtomicInteger();
@@ -58,7 +71,7 @@ final class ReadQueue {
     }
 
     boolean isEmpty() {
-        return forPrimary.isEmpty() && sessions.isEmpty();
+        return forPrimary.isEmpty() && sessions.isEmpty() && atLock.isEmpty();
     }
 
     boolean sessionsWait() {
@@ -104,6 +117,24 @@ final class ReadQueue {
      */
     boolean serveAll() {
         letSessionsWaitForPrimary();
+        if (!atLock.isEmpty() && !local.reads().lockedKeys().message().equals(triedLocks.message())) {
+            leaveLocks();
+        }
+        try {
+            return serveInOrder();
+        } finally {
+            local.readsWaitAtLock = !atLock.isEmpty();
+        }
+    }
+
+    /** Moves the reads that have waited at a lock to the front of {@link #forPrimary}. */
+    private void leaveLocks() {
+        while (!atLock.isEmpty()) {
+            forPrimary.addFirst(atLock.removeLast());
+        }
+    }
+
+    private boolean serveInOrder() {
         while (!forPrimary.isEmpty()) {
             var read = forPrimary.peekFirst();
             if (read.isLate(local.nowNanos())) {
@@ -132,6 +163,8 @@ final class ReadQueue {
 
     /** Removes all reads waiting for a primary. */
     void drainForPrimary(Consumer<Replica.Read> to) {
+        leaveLocks();
+        local.readsWaitAtLock = false;
         while (!forPrimary.isEmpty()) {
             to.accept(forPrimary.removeFirst());
         }
@@ -146,6 +179,8 @@ final class ReadQueue {
             }
             return isLate;
         };
+        atLock.removeIf(read -> rejectIfLateAtLock(read, nowNanos));
+        local.readsWaitAtLock = !atLock.isEmpty();
         forPrimary.removeIf(rejectedIfLate);
         sessions.removeIf(rejectedIfLate);
         sessions.removeIf(read -> {
@@ -157,6 +192,15 @@ final class ReadQueue {
         });
     }
 
+    private static boolean rejectIfLateAtLock(Replica.Read read, long nowNanos) {
+        boolean isShared = read.query() instanceof Query.Keys keys && keys.gets().size() > 1;
+        boolean isLate = read.isLate(nowNanos) || isShared && nowNanos - read.sinceNanos() >= SHARED_LOCK_WAIT_NANOS;
+        if (isLate) {
+            read.reject(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
+        }
+        return isLate;
+    }
+
     void rejectAll(ErrorReason reason, String message) {
         letSessionsWaitForPrimary();
         drainForPrimary(read -> read.reject(reason, message));
@@ -166,9 +210,13 @@ final class ReadQueue {
      * Serves a read if this replica may. If the store cannot read a value and no other replica can, only this read is
      * rejected. The replica keeps running, because it can still order writes and read other values.
      *
-     * @return whether the read was served, started or rejected
+     * @return whether the read was served, started or rejected, or waits at a lock
      */
     private boolean respond(Replica.Read read, ReadLevel level) {
+        var locksBefore = local.reads().lockedKeys();
+        if (local.reads().waitsForLock(read.query(), level)) {
+            return waitAtLock(read, locksBefore);
+        }
         if (!(read.query() instanceof Query.Keys keys)) {
             return rejectingFailures(read, () -> local.resources().stalls().watch(() -> startBulk(read, level)));
         }
@@ -181,7 +229,34 @@ final class ReadQueue {
         } catch (RowReader.NotCached cold) {
             setAside(read, keys, level);
             return true;
+        } catch (KeyLocked locked) {
+            return waitAtLock(read, locksBefore);
         }
+    }
+
+    /**
+     * Keeps a read that has met a lock, and returns true, if this replica is the primary. Another replica passes the read to
+     * the primary, which learns of the release first, and can make the coordinator yield.
+     *
+     * @param locksBefore the locks before the read was tried
+     */
+    private boolean waitAtLock(Replica.Read read, LockedKeys locksBefore) {
+        if (!local.isPrimary()) {
+            return false;
+        }
+        if (atLock.size() >= limits.queuedReads()) {
+            read.reject(
+                    ErrorReason.OVERLOADED,
+                    "partition " + local.id() + " has " + atLock.size() + " reads waiting for locked keys");
+            return true;
+        }
+        if (atLock.isEmpty()) {
+            triedLocks = locksBefore;
+        }
+        atLock.add(read);
+        local.readsWaitAtLock = true;
+        local.resources().counters().lockWaits().increment();
+        return true;
     }
 
     /**
@@ -202,11 +277,18 @@ final class ReadQueue {
             loading.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
-            } else if (!rejectingFailures(
-                    read, () -> sendIfPresent(read, local.reads().readFirst(keys.gets(), level)))) {
+            } else if (!rejectingFailures(read, () -> sendIfPresent(read, readUnlessLocked(keys, level)))) {
                 requeue(read);
             }
         });
+    }
+
+    private Optional<ReadGate.Reading> readUnlessLocked(Query.Keys keys, ReadLevel level) {
+        try {
+            return local.reads().readFirst(keys.gets(), level);
+        } catch (KeyLocked locked) {
+            return Optional.empty();
+        }
     }
 
     private static boolean sendIfPresent(Replica.Read read, Optional<ReadGate.Reading> found) {

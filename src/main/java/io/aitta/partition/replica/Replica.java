@@ -227,7 +227,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      */
     public record ReadResult(long correlation, long freshIndex, BulkReply reply) implements ReadResponse {}
 
-    /** The rows of a connection's deferred operations have been loaded. It may arrive before their {@link Written}. */
+    /**
+     * The operations of a connection that were set aside may be sent again: their rows have been loaded, or their keys
+     * unlocked. It may arrive before their {@link Written}.
+     */
     public record Loaded(PartitionId partition, int connection) implements Response {
         /** Always 0, because this message is a notification and not the response to a request. */
         @Override

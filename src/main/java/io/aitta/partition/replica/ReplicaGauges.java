@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 public final class ReplicaGauges {
     private volatile int queuedWrites;
     private volatile long expiryLagMillis;
+    private volatile long lockedMillis;
     private volatile @Nullable SnapshotProgress snapshotProgress;
 
     ReplicaGauges() {}
@@ -23,6 +24,18 @@ public final class ReplicaGauges {
     /** How long the oldest expired key had waited for its removal when the primary last looked; 0 on other replicas. */
     public long expiryLagMillis() {
         return expiryLagMillis;
+    }
+
+    /**
+     * For how long this primary has held the locks of one turn of its table's coordinator, in steps of a second; 0 on other
+     * replicas.
+     */
+    public long lockedMillis() {
+        return lockedMillis;
+    }
+
+    void setLockedMillis(long millis) {
+        lockedMillis = millis;
     }
 
     /** Whether a snapshot of another replica is being fetched. */

@@ -97,6 +97,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         INSTANCE
     }
 
+    /** Sent by a timer while the primary holds locks: see {@link LockWatch}. */
+    private enum CheckLocks implements Command {
+        INSTANCE
+    }
+
     /** Sent by the timer, and by {@link ElectionQueue}. See {@link Input.WakeUp}. */
     private record WakeUp(long dueNanos) implements Command {}
 
@@ -173,6 +178,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private final ActorRef<Replica.Command> parent;
     private final IncomingSnapshot snapshot;
     private final RaftEffects effects;
+    private final LockWatch lockWatch;
     private final Corruption corruption;
 
     private Phase phase = Phase.RECOVERING;
@@ -231,6 +237,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         this.inFlight = inFlight;
         this.proposer = proposer;
         this.parent = local.actor();
+        this.lockWatch = new LockWatch(replicaContext, local);
         this.corruption = local.resources().corruption();
         this.snapshot = new IncomingSnapshot(context, replicaContext, local);
         this.effects = new RaftEffects(context, replicaContext, local, inFlight, proposer, snapshot, this::readForPeer);
@@ -306,6 +313,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         if (command instanceof CheckAskedLanes) {
             proposer.checkAskedLanes();
             scheduleAskedLanesCheck();
+            return Effect().none();
+        }
+        if (command instanceof CheckLocks) {
+            lockWatch.endInterval();
+            watchLocks();
             return Effect().none();
         }
         if (command instanceof SplitIfDue) {
@@ -553,6 +565,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         // Send this round's messages first, so that the responses to the previous entry do not wait for this
         // evaluation.
         Round.beforeSlowStep();
+        proposer.setSplitDue(replicaContext.splits().due(id, local.slots()).isPresent());
         var proposal = local.resources().stalls().watch(() -> proposer.evaluate(writes, mostOperations, status));
         inFlight.propose(proposal);
         scheduleAskedLanesCheck();
@@ -565,6 +578,12 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
         local.writeLimit().proposed(proposal.entry().length + History.ROW_OVERHEAD_BYTES, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
+    }
+
+    private void watchLocks() {
+        if (lockWatch.beginInterval()) {
+            timers.startSingleTimer(CheckLocks.INSTANCE, LockWatch.INTERVAL);
+        }
     }
 
     private void scheduleAskedLanesCheck() {
@@ -585,7 +604,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     }
 
     private Optional<Split> dueSplit(Status status) {
-        return status.serving() && proposer.mayEvaluate(status)
+        return status.serving() && proposer.mayEvaluate(status) && !proposer.holdsLocks()
                 ? replicaContext.splits().due(id, local.slots()).filter(split -> raft.checkProposal()
                         .isEmpty())
                 : Optional.empty();
@@ -660,6 +679,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private void publish() {
         raft.evictApplied();
         var now = publisher.publish();
+        watchLocks();
         if (dueSplit(now).isPresent()) {
             context.getSelf().tell(SplitIfDue.INSTANCE);
         }

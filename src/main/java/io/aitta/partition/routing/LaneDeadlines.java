@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -37,6 +38,8 @@ final class LaneDeadlines {
             "the deadline passed while the write waited for rows from the disk, and it had no effect; try again with a"
                     + " longer deadline, or with fewer keys");
 
+    private static final Rejection LATE_AT_LOCK = new Rejection(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
+
     private final OpenWrites open;
 
     /**
@@ -65,10 +68,16 @@ final class LaneDeadlines {
      */
     void expire(QueuedWrite write, long nowNanos) {
         if (isLate(write, nowNanos)) {
-            var rejection =
-                    write.wasDeferred() && rejectionAtDeadline.equals(LATE) ? LATE_AND_COLD : rejectionAtDeadline;
+            var rejection = rejectionAtDeadline.equals(LATE) ? rejectionWithoutObstacle(write) : rejectionAtDeadline;
             open.complete(write, write.isBound() ? new WriteReply.Unknown(rejection.message()) : rejection);
         }
+    }
+
+    private static Rejection rejectionWithoutObstacle(QueuedWrite write) {
+        if (write.isAtLock()) {
+            return LATE_AT_LOCK;
+        }
+        return write.wasDeferred() ? LATE_AND_COLD : LATE;
     }
 
     static boolean isLate(QueuedWrite write, long nowNanos) {

@@ -535,14 +535,21 @@ public final class PartitionRouter implements PartitionAccess {
      * @param request null if the request has already been completed, for example at its deadline
      */
     private void onFailure(@Nullable PendingRequest request, WriteReply response) {
+        var reason = response instanceof Rejection rejection ? rejection.reason() : ErrorReason.OUTCOME_UNKNOWN;
+        // A read of several keys leaves a lock before its deadline: see ReadQueue.
+        boolean hasLeftLock = reason == ErrorReason.DEADLINE_EXCEEDED;
         if (request instanceof PendingRequest.KeyRead merged
                 && !merged.members.isEmpty()
-                && response instanceof Rejection rejection
-                && (rejection.reason() == ErrorReason.NO_PRIMARY || rejection.reason() == ErrorReason.WRONG_PARTITION)
+                && (reason == ErrorReason.NO_PRIMARY || reason == ErrorReason.WRONG_PARTITION || hasLeftLock)
                 && merged.deadlineNanos - nowNanos() > 0) {
-            // The cause may be one unreadable or misrouted key, which must not fail the reads of other clients. So send
+            // The cause may be one unreadable, misrouted or locked key, which must not fail the reads of other clients. So send
             // each of the merged reads again by itself.
             merged.members.stream().filter(member -> !member.response.isDone()).forEach(this::sendRead);
+        } else if (request instanceof PendingRequest.KeyRead read
+                && read.keyCount() > 1
+                && hasLeftLock
+                && read.deadlineNanos - nowNanos() > GRACE_NANOS) {
+            sendRead(read);
         } else if (request != null) {
             request.fail(response);
         }

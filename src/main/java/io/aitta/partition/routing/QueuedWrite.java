@@ -67,6 +67,9 @@ class QueuedWrite extends OpenWrites.Link {
     /** How often the primary has deferred this write to load its rows. */
     private int deferrals;
 
+    /** Whether the primary has last set this write aside because of a locked key. */
+    private boolean isAtLock;
+
     QueuedWrite(Call call, int position, Write write, long deadlineNanos) {
         this.call = call;
         this.position = position;
@@ -90,6 +93,7 @@ class QueuedWrite extends OpenWrites.Link {
 
     /** Records that the primary has set this write aside until a notice. */
     void onSetAside(WriteDelay delay) {
+        isAtLock = delay == WriteDelay.KEY_LOCKED;
         if (delay == WriteDelay.COLD_ROWS) {
             deferrals++;
         }
@@ -98,6 +102,10 @@ class QueuedWrite extends OpenWrites.Link {
     /** Whether the primary may defer this write instead of waiting for the disk. */
     boolean mayBeDeferred() {
         return deferrals < MAX_DEFERRALS;
+    }
+
+    boolean isAtLock() {
+        return isAtLock;
     }
 
     boolean wasDeferred() {

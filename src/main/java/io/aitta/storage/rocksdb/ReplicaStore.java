@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.space.LockedKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
@@ -83,16 +84,17 @@ public interface ReplicaStore {
      * @throws StoreException if a value is corrupt
      */
     default List<GetOutcome> get(List<GetOperation> gets, long nowMillis) {
-        return get(gets, nowMillis, () -> {});
+        return get(gets, nowMillis, LockedKeys.NONE, () -> {});
     }
 
     /**
      * Like {@link #get(List, long)}, with a callback.
      *
+     * @param locked the keys whose reading throws {@link io.aitta.kv.space.KeyLocked}
      * @param onSnapshot called as soon as the point in time of the read is fixed, before any slow work. It is called
      *     again if the read has to be repeated
      */
-    List<GetOutcome> get(List<GetOperation> gets, long nowMillis, Runnable onSnapshot);
+    List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot);
 
     /**
      * A point-in-time view of the replica. It can be read in chunks while further entries are applied. Must be closed.

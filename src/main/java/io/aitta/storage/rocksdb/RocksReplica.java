@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
@@ -222,17 +223,17 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
+    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         return withOptimisticRead("read keys", () -> {
             if (gets.size() > MAX_GETS_AT_ONCE || !gets.stream().allMatch(Queries::needsOnlyValue)) {
-                return getOneByOne(gets, nowMillis, onSnapshot);
+                return getOneByOne(gets, nowMillis, locked, onSnapshot);
             }
             var rowKeys = new ArrayList<byte[]>(gets.size());
             var owned = SlotRanges.of(applyState());
-            gets.forEach(get -> rowKeys.add(WrongPartition.check(RowLayout.value(get.getKey()), owned)));
+            gets.forEach(get -> rowKeys.add(locked.check(WrongPartition.check(RowLayout.value(get.getKey()), owned))));
             var rows = cached.tryGet(rowKeys).orElse(null);
             if (rows == null) {
-                return getOneByOne(gets, nowMillis, onSnapshot);
+                return getOneByOne(gets, nowMillis, locked, onSnapshot);
             }
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             onSnapshot.run();
@@ -242,7 +243,7 @@ final class RocksReplica implements ReplicaStore {
                 if (Queries.needsChunks(gets.get(i), stored)) {
                     // The chunks must be from the same point in time as their header, so everything is read again from
                     // a snapshot.
-                    return getOneByOne(gets, nowMillis, onSnapshot);
+                    return getOneByOne(gets, nowMillis, locked, onSnapshot);
                 }
                 outcomes.add(Queries.serve(gets.get(i), stored, nowMillis));
             }
@@ -256,16 +257,17 @@ final class RocksReplica implements ReplicaStore {
      * RocksDB snapshot does not protect rows whose files are removed, but {@link #withOptimisticRead} then repeats the
      * read.
      */
-    private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
+    private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         // Read the revision before taking the snapshot, so that the snapshot has all writes up to this revision.
         long revision = applyState().getRevision();
         return cached.atSnapshot(reader -> {
             onSnapshot.run();
+            var guarded = locked.guard(reader);
             var outcomes = new ArrayList<GetOutcome>();
             for (long bytes = 0; outcomes.size() < gets.size() && bytes <= Queries.maxBytes(gets); ) {
                 var outcome = Queries.serve(
                         gets.get(outcomes.size()),
-                        reader,
+                        guarded,
                         SlotRanges.of(applyState()),
                         revision,
                         nowMillis,

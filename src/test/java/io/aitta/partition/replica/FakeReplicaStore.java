@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.space.LockedKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
@@ -124,7 +125,7 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
-    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
+    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         throw new UnsupportedOperationException();
     }
 

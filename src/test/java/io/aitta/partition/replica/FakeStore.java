@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.space.LockedKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowReader;
@@ -62,7 +63,7 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, Runnable onSnapshot) {
+    public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         beforeSnapshot.run();
         onSnapshot.run();
         afterSnapshot.run();

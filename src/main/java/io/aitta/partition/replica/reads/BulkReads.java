@@ -84,7 +84,7 @@ public final class BulkReads implements BulkReader {
             return true;
         }
         var applied = replica.reads().read(level, leased -> replica.store().applyState(), unused -> {});
-        if (applied.isEmpty() || !isRunning(replica)) {
+        if (applied.isEmpty() || !isRunning(replica) || replica.reads().waitsForLock(query, level)) {
             return false;
         }
         if (!(query instanceof Query.Changes changes)) {

@@ -1,0 +1,82 @@
+package io.aitta.partition.replica;
+
+import io.aitta.kv.rows.Selection;
+import io.aitta.kv.space.KeyLocked;
+import io.aitta.kv.space.LockedKeys;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.Rows;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import java.util.Collections;
+import java.util.List;
+
+/**
+ * Keeps one replica's reads away from the keys that a transaction across partitions has locked. The coordinator may have
+ * committed new values for such keys, and told its client, although the replica still has the old values.
+ *
+ * <p>Strong reads respect the locks. So do session reads: the client of a transaction has seen the index of the entry that
+ * took the locks, so a replica that may serve the client's read has either the locks or the new values. Eventual reads ignore
+ * the locks, and may see half a transaction. Thread-safe.
+ */
+final class ReadLocks {
+    private static final GetOutcome UNLOCKED =
+            GetOutcome.newBuilder().setRows(Rows.newBuilder().setIsUnlocked(true)).build();
+
+    private final ReplicaStore store;
+
+    /** The locks that a read has last found in the apply state. */
+    private volatile LockedKeys cached = LockedKeys.NONE;
+
+    ReadLocks(ReplicaStore store) {
+        this.store = store;
+    }
+
+    /** The locks as of the applied index. The store has the write sets of all earlier locks. */
+    LockedKeys applied() {
+        var locks = store.applyState().getLocks();
+        var known = cached;
+        if (!known.message().equals(locks)) {
+            known = new LockedKeys(locks);
+            cached = known;
+        }
+        return known;
+    }
+
+    private static boolean respectsLocks(ReadLevel level) {
+        return level instanceof ReadLevel.Session session ? session.index() > 0 : ReadLevel.STRONG.equals(level);
+    }
+
+    /**
+     * Serves reads from one snapshot of the store, as {@link ReplicaStore#get} does. The read is repeated if the locks have
+     * changed before it had its snapshot. Otherwise it could see a write that has followed a transaction, and yet miss the
+     * transaction.
+     *
+     * @throws KeyLocked if the read must wait for the release of a lock, or go to the primary
+     */
+    List<GetOutcome> get(List<GetOperation> gets, ReadLevel level, long nowMillis, Runnable onSnapshot) {
+        boolean isForCoordinator = !gets.isEmpty() && gets.get(0).hasRows();
+        if (!isForCoordinator && !respectsLocks(level)) {
+            return store.get(gets, nowMillis, LockedKeys.NONE, onSnapshot);
+        }
+        while (true) {
+            var before = applied();
+            if (isForCoordinator && !before.areHeldBy(gets.get(0).getRows().getTurn())) {
+                return Collections.nCopies(gets.size(), UNLOCKED);
+            }
+            boolean[] hasChanged = {false};
+            var outcomes = store.get(gets, nowMillis, isForCoordinator ? LockedKeys.NONE : before, () -> {
+                hasChanged[0] = !store.applyState().getLocks().equals(before.message());
+                onSnapshot.run();
+            });
+            if (!hasChanged[0]) {
+                return outcomes;
+            }
+        }
+    }
+
+    /** Whether a scan or a count must not begin now, because it could miss a transaction that has been acknowledged. */
+    boolean holdsBack(Selection selection, ReadLevel level) {
+        return respectsLocks(level) && applied().containsAny(selection.span()::contains);
+    }
+}

@@ -3,10 +3,10 @@ package io.aitta.kv;
 import static io.aitta.kv.SessionTable.MAX_AHEAD_MILLIS;
 import static io.aitta.kv.SessionTable.MAX_CLIENT_ID_BYTES;
 
-import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
+import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;

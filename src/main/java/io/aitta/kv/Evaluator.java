@@ -255,7 +255,7 @@ public final class Evaluator {
                 built.bugs(),
                 evaluated.delayOfNext(requests.size()),
                 expiredKeysIn(entry.changes()),
- locks.waits().takeNotices());
+                locks.waits().takeNotices());
     }
 
     /** Completes an entry, which becomes pending. */

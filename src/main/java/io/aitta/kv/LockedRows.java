@@ -46,8 +46,8 @@ final class LockedRows {
 
     private Rows.Run run(RowsRequest.Range range) {
         var run = Rows.Run.newBuilder();
-        boolean isStopped =
-                rows.visit(range.getFrom().toByteArray(), range.getTo().toByteArray(), range.getReverse(), (key, row) -> {
+        boolean isStopped = rows.visit(
+                range.getFrom().toByteArray(), range.getTo().toByteArray(), range.getReverse(), (key, row) -> {
                     if (run.getRowsCount() > 0 && (run.getRowsCount() >= range.getLimit() || bytes >= MAX_BYTES)) {
                         return false;
                     }

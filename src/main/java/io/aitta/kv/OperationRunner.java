@@ -2,11 +2,11 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.kv.space.KeyLocked;
 import com.google.common.collect.Iterables;
 import io.aitta.common.Exceptions;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.WorkMemory;

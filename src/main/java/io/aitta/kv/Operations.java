@@ -152,7 +152,7 @@ public final class Operations {
         return kind == Outcome.KindCase.REJECTED
                 || kind == Outcome.KindCase.BATCH_REJECTED
                 || kind == Outcome.KindCase.DEFERRED
-|| kind == Outcome.KindCase.LOCKED;
+                || kind == Outcome.KindCase.LOCKED;
     }
 
     /** Whether an encoded operation is a {@link #removeExpired removal of expired keys}. */

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.AppliedWrites;
@@ -94,8 +93,9 @@ final class PartitionLocks {
         if (order < 0) {
             return entry.answer(outcome(StepOutcome.newBuilder().setStatus(StepOutcome.Status.FENCED), entry));
         }
-        boolean appliesWrites =
-                order > 0 && step.hasWrites() && locked.areHeldBy(step.getWrites().getTurn());
+        boolean appliesWrites = order > 0
+                && step.hasWrites()
+                && locked.areHeldBy(step.getWrites().getTurn());
         if (appliesWrites && !hasCapacityFor(step.getWrites(), entry)) {
             return Delayed.ENTRY_FULL;
         }

@@ -1,11 +1,11 @@
 package io.aitta.kv;
 
-import io.aitta.kv.space.KeyLocked;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;

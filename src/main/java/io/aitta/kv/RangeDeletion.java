@@ -1,8 +1,7 @@
 package io.aitta.kv;
 
-import io.aitta.common.KeyHash;
-import java.util.function.IntPredicate;
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
@@ -12,6 +11,7 @@ import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
+import java.util.function.IntPredicate;
 
 /**
  * Decides how the keys of a span are deleted. The keys are spread over up to 256 buckets, and each range tombstone

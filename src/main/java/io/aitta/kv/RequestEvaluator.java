@@ -1,7 +1,5 @@
 package io.aitta.kv;
 
-import java.util.HashMap;
-import java.util.Map;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
@@ -15,10 +13,10 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * Evaluates the requests of one entry, exactly once and in order. A retry gets the outcomes of its first attempt, from
@@ -33,7 +31,8 @@ final class RequestEvaluator {
     private static final byte[] DEFERRED =
             Outcome.newBuilder().setDeferred(true).build().toByteArray();
 
-    private static final byte[] LOCKED = Outcome.newBuilder().setLocked(true).build().toByteArray();
+    private static final byte[] LOCKED =
+            Outcome.newBuilder().setLocked(true).build().toByteArray();
 
     private static final Outcome OUT_OF_TURN =
             Rejected.outcome(ErrorReason.INVALID_SESSION, "the previous batch of the session is not complete");
@@ -50,7 +49,12 @@ final class RequestEvaluator {
     /** The connections that have a deferred operation in the current request, each with that operation's outcome. */
     private final Map<Integer, byte[]> deferredConnections = new HashMap<>();
 
-    RequestEvaluator(EntryBuilder entry, ExpiryDebt.Admits admits, Deduplicator retries, WaiterService waiters, PartitionLocks locks) {
+    RequestEvaluator(
+            EntryBuilder entry,
+            ExpiryDebt.Admits admits,
+            Deduplicator retries,
+            WaiterService waiters,
+            PartitionLocks locks) {
         this.entry = entry;
         this.admits = admits;
         this.retries = retries;

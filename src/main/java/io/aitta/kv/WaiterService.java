@@ -1,7 +1,5 @@
 package io.aitta.kv;
 
-import io.aitta.proto.record.v1.Locks;
-import io.aitta.kv.space.LockedKeys;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
@@ -9,6 +7,7 @@ import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Deliveries;
+import io.aitta.proto.record.v1.Locks;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RememberedOutcome;
@@ -164,7 +163,9 @@ final class WaiterService {
 
     /** Whether a waiter is about to take an element of these keys, which must therefore not be locked yet. */
     boolean isAboutToPop(Locks wanted) {
-        return hasReadyWaiter() || waiters.holdsElementsOf(key -> wanted.getAll() || wanted.getKeysList().contains(key));
+        return hasReadyWaiter()
+                || waiters.holdsElementsOf(
+                        key -> wanted.getAll() || wanted.getKeysList().contains(key));
     }
 
     /**

@@ -1,8 +1,5 @@
 package io.aitta.kv;
 
-import io.aitta.kv.space.LockedKeys;
-import io.aitta.proto.record.v1.ChangeOrBuilder;
-import io.aitta.proto.record.v1.TurnWrites;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -14,16 +11,19 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.ChangeOrBuilder;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.util.List;
 import java.util.Optional;

@@ -37,7 +37,11 @@ public final class ApplyStates {
         following.ifPresentOrElse(state::setFollowing, state::clearFollowing);
         if (effects.hasLocks()) {
             // A copy: the keys are views of the whole entry.
-            state.setLocks(effects.getLocks().toBuilder().clearKeys().addAllKeys(effects.getLocks().getKeysList().stream().map(key -> ByteString.copyFrom(key.asReadOnlyByteBuffer())).toList()));
+            state.setLocks(effects.getLocks().toBuilder()
+                    .clearKeys()
+                    .addAllKeys(effects.getLocks().getKeysList().stream()
+                            .map(key -> ByteString.copyFrom(key.asReadOnlyByteBuffer()))
+                            .toList()));
         }
         if (effects.hasSplit()) {
             var owned = SlotRanges.of(state);

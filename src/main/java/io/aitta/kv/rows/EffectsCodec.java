@@ -33,7 +33,9 @@ public final class EffectsCodec {
                 version = PACKED_RECORD_VERSION;
             }
         }
-        return effects.setRecordVersion(effects.hasLocks() ? LOCKS_RECORD_VERSION : version).build().toByteArray();
+        return effects.setRecordVersion(effects.hasLocks() ? LOCKS_RECORD_VERSION : version)
+                .build()
+                .toByteArray();
     }
 
     /**

@@ -1,11 +1,11 @@
 package io.aitta.kv.space;
 
-import io.aitta.proto.record.v1.Change;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 import java.util.function.BiPredicate;

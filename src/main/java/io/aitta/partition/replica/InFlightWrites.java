@@ -1,8 +1,7 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.WriteDelay;
-import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
+import io.aitta.kv.WriteDelay;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.Proposer.Evaluated;

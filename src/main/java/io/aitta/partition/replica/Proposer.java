@@ -1,16 +1,15 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.LockWaits;
-import io.aitta.kv.WriteDelay;
-import java.util.HashMap;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.EvaluatorSettings;
+import io.aitta.kv.LockWaits;
 import io.aitta.kv.Operations;
 import io.aitta.kv.SessionTable;
+import io.aitta.kv.WriteDelay;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.metrics.WriteStages;
@@ -22,6 +21,7 @@ import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -140,7 +140,9 @@ class Proposer {
 
     /** Whether keys are locked as of the newest entry. Only if the primary {@link #mayEvaluate}. */
     boolean holdsLocks() {
-        return evaluator != null ? evaluator.holdsLocks() : !local.reads().lockedKeys().isEmpty();
+        return evaluator != null
+                ? evaluator.holdsLocks()
+                : !local.reads().lockedKeys().isEmpty();
     }
 
     /** While a split is due, the coordinator's Steps yield, because no lock may span a split. */

@@ -1,16 +1,16 @@
 package io.aitta.partition.replica;
 
-import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
-import io.aitta.partition.replica.requests.Query;
-import io.aitta.kv.space.KeyLocked;
-import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.KeyLocked;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.GetOperation;
@@ -127,9 +127,9 @@ public final class ReadGate {
     public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
         try {
             return resources
-                .coldReads()
-                .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
-                .filter(reading -> acceptsPart || reading.outcomes().size() == gets.size());
+                    .coldReads()
+                    .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
+                    .filter(reading -> acceptsPart || reading.outcomes().size() == gets.size());
         } catch (KeyLocked locked) {
             return Optional.empty();
         }

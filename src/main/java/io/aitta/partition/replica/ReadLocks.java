@@ -20,8 +20,9 @@ import java.util.List;
  * the locks, and may see half a transaction. Thread-safe.
  */
 final class ReadLocks {
-    private static final GetOutcome UNLOCKED =
-            GetOutcome.newBuilder().setRows(Rows.newBuilder().setIsUnlocked(true)).build();
+    private static final GetOutcome UNLOCKED = GetOutcome.newBuilder()
+            .setRows(Rows.newBuilder().setIsUnlocked(true))
+            .build();
 
     private final ReplicaStore store;
 

@@ -1,9 +1,9 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.space.KeyLocked;
-import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.KeyLocked;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
@@ -193,7 +193,8 @@ final class ReadQueue {
     }
 
     private static boolean rejectIfLateAtLock(Replica.Read read, long nowNanos) {
-        boolean isShared = read.query() instanceof Query.Keys keys && keys.gets().size() > 1;
+        boolean isShared =
+                read.query() instanceof Query.Keys keys && keys.gets().size() > 1;
         boolean isLate = read.isLate(nowNanos) || isShared && nowNanos - read.sinceNanos() >= SHARED_LOCK_WAIT_NANOS;
         if (isLate) {
             read.reject(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);

@@ -38,7 +38,8 @@ final class LaneDeadlines {
             "the deadline passed while the write waited for rows from the disk, and it had no effect; try again with a"
                     + " longer deadline, or with fewer keys");
 
-    private static final Rejection LATE_AT_LOCK = new Rejection(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
+    private static final Rejection LATE_AT_LOCK =
+            new Rejection(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
 
     private final OpenWrites open;
 

@@ -542,7 +542,8 @@ public final class PartitionRouter implements PartitionAccess {
                 && !merged.members.isEmpty()
                 && (reason == ErrorReason.NO_PRIMARY || reason == ErrorReason.WRONG_PARTITION || hasLeftLock)
                 && merged.deadlineNanos - nowNanos() > 0) {
-            // The cause may be one unreadable, misrouted or locked key, which must not fail the reads of other clients. So send
+            // The cause may be one unreadable, misrouted or locked key, which must not fail the reads of other clients.
+            // So send
             // each of the merged reads again by itself.
             merged.members.stream().filter(member -> !member.response.isDone()).forEach(this::sendRead);
         } else if (request instanceof PendingRequest.KeyRead read

@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
@@ -11,6 +10,7 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
@@ -257,7 +257,8 @@ final class RocksReplica implements ReplicaStore {
      * RocksDB snapshot does not protect rows whose files are removed, but {@link #withOptimisticRead} then repeats the
      * read.
      */
-    private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
+    private List<GetOutcome> getOneByOne(
+            List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         // Read the revision before taking the snapshot, so that the snapshot has all writes up to this revision.
         long revision = applyState().getRevision();
         return cached.atSnapshot(reader -> {

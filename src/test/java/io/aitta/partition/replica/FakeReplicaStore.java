@@ -1,11 +1,11 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.space.LockedKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;

@@ -1,10 +1,10 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.space.LockedKeys;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;

@@ -14,6 +14,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
@@ -319,7 +320,7 @@ final class CacheWorld implements AutoCloseable {
         }
         var replica = store.replica(partition);
         var expected = replica.get(gets, 1);
-        assertThat(replica.get(gets, 1, () -> changeAndWriteBack(partition)))
+        assertThat(replica.get(gets, 1, LockedKeys.NONE, () -> changeAndWriteBack(partition)))
                 .as("a slow read")
                 .isEqualTo(expected);
     }
@@ -340,7 +341,7 @@ final class CacheWorld implements AutoCloseable {
                 loadRangeSlowly(partition);
             }
         };
-        assertThat(replica.get(gets, 1, meanwhile))
+        assertThat(replica.get(gets, 1, LockedKeys.NONE, meanwhile))
                 .as("a slow read of a stream")
                 .isEqualTo(expected);
     }

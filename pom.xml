@@ -72,6 +72,7 @@
     <archunit.version>1.4.1</archunit.version>
     <assertj.version>3.27.3</assertj.version>
     <bouncycastle.version>1.84</bouncycastle.version>
+    <jmh.version>1.37</jmh.version>
     <ycsb.version>0.17.0</ycsb.version>
     <jedis.version>7.5.3</jedis.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
@@ -262,6 +263,8 @@
       <groupId>io.etcd</groupId><artifactId>jetcd-grpc</artifactId><version>${jetcd.version}</version><scope>test</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
+    <!-- For deploy/serial-cost, which runs this annotation processor itself. -->
+    <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-generator-annprocess</artifactId><version>${jmh.version}</version><scope>test</scope></dependency>
     <!-- For the tests of deploy/. -->
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId><scope>test</scope></dependency>
     <dependency>

@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import io.aitta.common.Invariant;
+import io.aitta.common.SlotRange;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
@@ -110,21 +112,23 @@ public final class Routing {
     }
 
     /**
-     * The destination of a request for one slot.
+     * The destination of a request.
      *
+     * @param slots see {@link SlotRule#find}
      * @param knownEpoch the topology epoch that the client knows; 0 if none
      */
-    public record Target(Routing routing, TableRoutes table, int slot, long knownEpoch) {
+    public record Target(Routing routing, TableRoutes table, SlotRange slots, long knownEpoch) {
+        /** The partition that owns the slots, or else the table's coordinator. */
         public PartitionId partition() {
-            return table.idOfSlot(slot);
+            return table.idOf(slots);
         }
 
         public Write write(byte[] operation) {
-            return Write.toKeys(partition(), slot, operation);
+            return Write.toKeys(partition(), slots, operation);
         }
 
         /**
-         * Reads from the partition that owns the slot, and retries with newer routes if the read is misrouted.
+         * Reads from the partition that owns the one slot, and retries with newer routes if the read is misrouted.
          *
          * @return fails with an {@link ApiException} if the read was rejected
          */
@@ -132,11 +136,29 @@ public final class Routing {
                 Function<Target, CompletionStage<GetReply>> attempt,
                 BiFunction<ResponseHeader, GetReply.Found, R> toResponse,
                 long deadlineNanos) {
+            return read(attempt, toResponse, coordinator -> {
+                throw Invariant.broken("one slot belongs to several partitions");
+            }, deadlineNanos);
+        }
+
+        /**
+         * Like {@link #read(Function, BiFunction, long)}, for any slots.
+         *
+         * @param atCoordinator runs the request instead if the slots belong to several partitions
+         */
+        public <R> CompletionStage<R> read(
+                Function<Target, CompletionStage<GetReply>> attempt,
+                BiFunction<ResponseHeader, GetReply.Found, R> toResponse,
+                Function<Target, CompletionStage<R>> atCoordinator,
+                long deadlineNanos) {
+            if (partition().isCoordinator()) {
+                return atCoordinator.apply(this);
+            }
             return attempt.apply(this).thenCompose(reply -> {
                 if (isMisrouted(reply)) {
                     return routing.refresh(table, deadlineNanos)
-                            .thenCompose(newer -> new Target(routing, newer, slot, knownEpoch)
-                                    .read(attempt, toResponse, deadlineNanos));
+                            .thenCompose(newer -> new Target(routing, newer, slots, knownEpoch)
+                                    .read(attempt, toResponse, atCoordinator, deadlineNanos));
                 }
                 if (reply instanceof Rejection rejected) {
                     throw ApiException.of(rejected);

@@ -2,6 +2,9 @@ package io.aitta.api;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.proto.record.v1.Outcome;
+import com.google.common.collect.Lists;
+import io.aitta.common.Feature;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
@@ -209,6 +212,18 @@ public final class RoutingTable {
         return header.build();
     }
 
+    /**
+     * Builds the header of the response to a write. If the coordinator has evaluated the write, the header has the
+     * positions of its locks: a replica that has applied a lock serves no session read without the write's changes.
+     */
+    public ResponseHeader header(long knownEpoch, PartitionId partition, long index, Outcome outcome) {
+        if (!partition.isCoordinator() && outcome.getLockedAtCount() == 0) {
+            return header(knownEpoch, partition, index);
+        }
+        return header(Lists.transform(
+                outcome.getLockedAtList(), lock -> position(partition.sibling(lock.getPartition()), lock.getIndex())));
+    }
+
     public static Position position(PartitionId partition, long index) {
         return Position.newBuilder()
                 .setPartition(partition.partition())
@@ -303,7 +318,32 @@ public final class RoutingTable {
             return children.get(partition);
         }
 
-        /** Whether the keys of an atomic request must have one slot. */
+        /**
+         * Whether an atomic request may have keys of any partitions, now and after any split. False only during the
+         * upgrade from release 0.2.0.
+         */
+        public boolean hasTransactionsAcrossPartitions() {
+            return ids.length > 1
+                    ? table.hasCoordinator()
+                    : Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clusterVersion);
+        }
+
+        /** Whether Redis clients are told that the table is a Redis Cluster. */
+        public boolean isRedisCluster() {
+            return redisMode() == RedisMode.REDIS_MODE_CLUSTER
+                    || splitsByItself() && redisMode() != RedisMode.REDIS_MODE_STANDALONE;
+        }
+
+        /** Whether the table has several partitions, and must hide that from Redis clients. */
+        public boolean isSplitSingleRedis() {
+            return ids.length > 1 && table.hasCoordinator() && !isRedisCluster();
+        }
+
+        public boolean splitsByItself() {
+            return table.getSharded();
+        }
+
+        /** Whether the table has several partitions, or may get them at any time. */
         public boolean isSharded() {
             return table.getSharded() || ids.length > 1;
         }
@@ -321,17 +361,25 @@ public final class RoutingTable {
             return slots.partitions().filter(partition -> slotsOf(partition).overlaps(range));
         }
 
-        /**
-         * Returns the partition that owns a slot.
-         *
-         * @param slot may be {@link SlotRule#SEVERAL} if the table has only one partition
-         * @throws ApiException if the table was split while a request for several slots was in flight
-         */
+        /** Returns the partition that owns a slot. */
         public PartitionId idOfSlot(int slot) {
-            if (slot == SlotRule.SEVERAL && ids.length > 1) {
+            return ids[slots.partitionOfSlot(slot)];
+        }
+
+        /**
+         * Returns the partition that owns all of these slots, or else the table's coordinator.
+         *
+         * @throws ApiException if the table has no coordinator, and was split while the request was in flight
+         */
+        public PartitionId idOf(SlotRange range) {
+            var owner = idOfSlot(range.first());
+            if (range.first() == range.last() || owner == idOfSlot(range.last())) {
+                return owner;
+            }
+            if (!table.hasCoordinator()) {
                 throw ApiException.of(ErrorReason.CROSS_SLOT, SlotRule.explanation(this));
             }
-            return ids[slots.partitionOfSlot(Math.max(slot, 0))];
+            return owner.coordinator();
         }
 
         public PartitionId id(int partition) {

@@ -1,5 +1,8 @@
 package io.aitta.api;
 
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.kv.DataCommands;
+import io.aitta.common.SlotRange;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.protobuf.ByteString;
@@ -13,19 +16,20 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Decides which keys one atomic request may have. In a sharded table, all keys must have the same slot, even while the
- * table has only one partition, so that a later split cannot break an application. A single-partition table allows any
- * keys. Its cross-slot requests are counted, so that an operator can tell whether it is safe to convert the table to a
- * sharded one. Thread-safe.
+ * Finds the slots by which an atomic request is routed. A request may have any keys of its table: if they belong to
+ * several partitions, the table's coordinator runs it.
+ *
+ * <p>Until the upgrade from release 0.2.0 is finalized, there are no coordinators, and that release's rule holds: in a
+ * sharded table, all keys must have the same slot. The cross-slot requests of other tables are counted, so that an
+ * operator can tell whether it is safe to convert the table to a sharded one. Thread-safe.
  */
 public final class SlotRule {
-    /** The slot of a request whose keys have different slots. */
-    public static final int SEVERAL = -1;
+    private static final SlotRange WITHOUT_KEYS = SlotRange.of(0);
 
     /** The maximum number of keys in an error, which must fit an HTTP header. */
     private static final int MAX_KEYS_NAMED = 8;
@@ -43,30 +47,48 @@ public final class SlotRule {
     }
 
     /**
-     * The slot by which an atomic request is routed; empty if the table does not allow these keys together.
-     * A request without keys has slot 0.
+     * The smallest range that contains the slots of all keys; empty if the table does not allow these keys together. A
+     * partition owns consecutive slots, so it has all the keys exactly if it owns this range. A request without keys has
+     * slot 0.
      */
-    public OptionalInt find(TableRoutes table, List<ByteString> keys) {
-        int slot = keys.isEmpty() ? 0 : slotOf(keys.get(0));
-        for (int i = 1; i < keys.size(); i++) {
-            if (slotOf(keys.get(i)) != slot) {
-                if (table.isSharded()) {
-                    return OptionalInt.empty();
-                }
-                var period = new Period(table.name(), table.tableEpoch(), System.nanoTime() / PERIOD_NANOS);
-                crossSlotRequests
-                        .asMap()
-                        .computeIfAbsent(period, unused -> new LongAdder())
-                        .increment();
-                return OptionalInt.of(SEVERAL);
-            }
+    public Optional<SlotRange> find(TableRoutes table, List<ByteString> keys) {
+        if (keys.isEmpty()) {
+            return Optional.of(WITHOUT_KEYS);
         }
-        return OptionalInt.of(slot);
+        int first = Integer.MAX_VALUE;
+        int last = 0;
+        for (var key : keys) {
+            int slot = slotOf(key);
+            first = Math.min(first, slot);
+            last = Math.max(last, slot);
+        }
+        if (first != last && !table.hasTransactionsAcrossPartitions()) {
+            if (table.isSharded()) {
+                return Optional.empty();
+            }
+            var period = new Period(table.name(), table.tableEpoch(), System.nanoTime() / PERIOD_NANOS);
+            crossSlotRequests
+                    .asMap()
+                    .computeIfAbsent(period, unused -> new LongAdder())
+                    .increment();
+        }
+        return Optional.of(new SlotRange(first, last));
     }
 
-    /** As {@link #find}, but throws CROSS_SLOT. */
-    public int slotOf(TableRoutes table, List<ByteString> keys) {
-        return find(table, keys).orElseThrow(() -> crossSlot(table, keys));
+    /** As {@link #find(TableRoutes, List)}, for Redis commands, some of which use keys that they do not name. */
+    public Optional<SlotRange> find(TableRoutes table, List<ByteString> keys, List<RedisCommand> commands) {
+        var named = find(table, keys);
+        for (var command : commands) {
+            if (DataCommands.usesAnySlot(command)) {
+                return named.map(allowed -> SlotRange.ALL);
+            }
+        }
+        return named;
+    }
+
+    /** As {@link #find(TableRoutes, List, List)}, but throws CROSS_SLOT. */
+    public SlotRange slotsOf(TableRoutes table, List<ByteString> keys, List<RedisCommand> commands) {
+        return find(table, keys, commands).orElseThrow(() -> crossSlot(table, keys));
     }
 
     public static int slotOf(ByteString key) {
@@ -87,7 +109,8 @@ public final class SlotRule {
 
     static String explanation(TableRoutes table) {
         return "the table '" + table.name()
-                + "' is sharded, so the keys of an atomic request need one hash slot, as keys with the same {tag} have";
+                + "' is sharded, so until the upgrade is finalized ('aitta upgrade status') the keys of an atomic request"
+                + " need one hash slot, as keys with the same {tag} have";
     }
 
     /** Builds the CROSS_SLOT error, which names the first key and some of the keys in other slots. */

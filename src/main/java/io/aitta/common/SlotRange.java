@@ -38,9 +38,17 @@ public record SlotRange(int first, int last) {
                 : Optional.empty();
     }
 
+    /** The smallest range that contains both ranges. */
+    public SlotRange span(SlotRange other) {
+        return contains(other) ? this : new SlotRange(Math.min(first, other.first), Math.max(last, other.last));
+    }
+
     /** The one slot of a key. */
     public static SlotRange ofKey(byte[] key) {
-        int slot = KeyHash.slotOf(key);
+        return of(KeyHash.slotOf(key));
+    }
+
+    public static SlotRange of(int slot) {
         return new SlotRange(slot, slot);
     }
 

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
+import io.aitta.kv.redis.KeyScan;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.kv.redis.Arguments;
@@ -66,6 +67,7 @@ public final class DataCommands {
         ReplayCommand.register(REGISTRY);
         FollowCommand.register(REGISTRY);
         KeyCommands.register(REGISTRY);
+        KeyScan.register(REGISTRY.since(Feature.CROSS_PARTITION_TRANSACTIONS));
         REGISTRY.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));
         Publications.register(REGISTRY);
         StringCommands.register(REGISTRY);
@@ -116,6 +118,17 @@ public final class DataCommands {
     /** The keys among a command's arguments. The command must exist. */
     public static List<ByteString> keysOf(RedisCommand command) {
         return definitionOf(command).keysOf(command);
+    }
+
+    /**
+     * Whether a command may use keys in any slot without naming them, as FLUSHDB and SORT with patterns do. Scripts do
+     * not count, because most of them use only their declared keys. The command must exist.
+     */
+    public static boolean usesAnySlot(RedisCommand command) {
+        var definition = definitionOf(command);
+        return definition.keys() == Keys.TABLE
+                || definition.name().startsWith("sort")
+                        && SortCommand.readsOtherSlots(new Arguments(definition.name(), command.getArgumentsList()));
     }
 
     /**

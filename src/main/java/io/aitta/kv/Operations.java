@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.KeyHash;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
@@ -192,6 +193,15 @@ public final class Operations {
     public static Optional<ByteString> firstKeyOf(byte[] encoded) {
         return OperationType.decode(encoded)
                 .flatMap(operation -> keysOf(operation).stream().findFirst());
+    }
+
+    /** The distinct slots of the keys that an operation declares, in ascending order. */
+    public static int[] slotsOf(byte[] encoded) {
+        return OperationType.decode(encoded).map(Operations::keysOf).orElse(List.of()).stream()
+                .mapToInt(key -> KeyHash.slotOf(key.toByteArray()))
+                .sorted()
+                .distinct()
+                .toArray();
     }
 
     static List<ByteString> keysOf(Operation operation) {

@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import java.util.HashSet;
+import java.util.Set;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
@@ -48,6 +50,9 @@ final class RequestEvaluator {
 
     /** The connections that have a deferred operation in the current request, each with that operation's outcome. */
     private final Map<Integer, byte[]> deferredConnections = new HashMap<>();
+
+    /** The connections that have a misrouted Redis command or transaction in the current request. */
+    private final Set<Integer> misroutedConnections = new HashSet<>();
 
     RequestEvaluator(
             EntryBuilder entry,
@@ -119,6 +124,7 @@ final class RequestEvaluator {
         var kept = BatchOutcome.newBuilder();
         var end = Optional.<WriteDelay>empty();
         deferredConnections.clear();
+        misroutedConnections.clear();
         for (byte[] operation : request.operations()) {
             int tag = request.tags().isEmpty() ? 0 : request.tags().get(outcomes.size());
             if (!request.loading().isEmpty() && request.loading().contains(outcomes.size())) {
@@ -201,7 +207,7 @@ final class RequestEvaluator {
         if (ofEarlier != null) {
             return entry.answer(ofEarlier);
         }
-        var verdict = add(operation, Deferral.mayDefer(tag));
+        var verdict = add(operation, tag);
         if (verdict instanceof Delayed delayed && delayed.isDeferral()) {
             byte[] outcome = delayed.reason() == WriteDelay.KEY_LOCKED ? LOCKED : DEFERRED;
             deferredConnections.put(Deferral.connectionOf(tag), outcome);
@@ -210,7 +216,7 @@ final class RequestEvaluator {
         return verdict;
     }
 
-    private Verdict add(byte[] encoded, boolean mayDefer) {
+    private Verdict add(byte[] encoded, int tag) {
         var operation = OperationType.decode(encoded)
                 .filter(decoded -> !decoded.hasPoll())
                 .orElse(null);
@@ -221,10 +227,34 @@ final class RequestEvaluator {
         if (operation.hasStep()) {
             return locks.step(operation.getStep(), entry);
         }
+
+        int connection = Deferral.connectionOf(tag);
+        if (connection == 0 || operation.hasWait() || operation.hasCancel() || operation.hasPutBack()) {
+            return add(operation, Deferral.mayDefer(tag));
+        }
+        // A misrouted operation that can have several keys may run later at the coordinator. The following operations of
+        // its connection must not overtake it, so they count as misrouted too.
+        if (!misroutedConnections.isEmpty() && misroutedConnections.contains(connection)) {
+            return answerMisrouted();
+        }
+        var verdict = add(operation, Deferral.mayDefer(tag));
+        if ((operation.hasRedis() || operation.hasTransaction())
+                && verdict instanceof Verdict.Answered answered
+                && WriteDelay.ofOutcome(answered.outcome()) == WriteDelay.MISROUTED) {
+            misroutedConnections.add(connection);
+        }
+        return verdict;
+    }
+
+    private Verdict answerMisrouted() {
+        return entry.answer(Rejected.outcome(ErrorReason.WRONG_PARTITION, WrongPartition.describe(entry.slots())));
+    }
+
+    private Verdict add(Operation operation, boolean mayDefer) {
         // Check the slots before looking up the session: the remembered outcome may come from an attempt that
         // covered fewer slots.
         if (operation.hasSlots() && !operation.getSlots().equals(SlotRanges.encode(entry.slots()))) {
-            return entry.answer(Rejected.outcome(ErrorReason.WRONG_PARTITION, WrongPartition.describe(entry.slots())));
+            return answerMisrouted();
         }
         return operation.hasWait() || operation.hasCancel()
                 ? waiters.add(operation, mayDefer, entry)

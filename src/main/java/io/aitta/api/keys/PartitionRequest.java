@@ -23,7 +23,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
 /**
- * A validated request for one partition. It holds the payload for the partition, and converts the partition's response
+ * A validated request for one partition, or for the table's coordinator. It holds the payload for the partition, and converts the partition's response
  * to an API response. Immutable.
  *
  * @param <R> the response
@@ -33,22 +33,21 @@ public sealed interface PartitionRequest<R extends Message> {
     CompletionStage<R> send(PartitionAccess partitions, Call call);
 
     /**
-     * @param content a serialized {@code aitta.record.v1.Operation}
      * @param onlyOrdered the placeholder outcome for the response to a FAST write, which is acknowledged before it is
      *     committed
      */
     record Write<R extends Message>(
             Target target,
-            byte[] content,
+            PartitionAccess.Write content,
             Acknowledgement acknowledgement,
             Outcome onlyOrdered,
             BiFunction<ResponseHeader, Outcome, R> toResponse)
             implements PartitionRequest<R> {
         @Override
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
-            call.context().setWrite(target.partition(), content);
+            call.context().setWrite(target.partition(), content.operation());
             var response = new CompletableFuture<PartitionAccess.Response>();
-            var write = target.write(content).from(call.connection());
+            var write = content.from(call.connection());
             partitions.write(
                     List.of(write), acknowledgement, call.deadlineNanos(), WritePolicy.FAIL_FAST, response::complete);
             return response.thenApply(done -> response(done.partition(), done.reply(), call));
@@ -58,7 +57,8 @@ public sealed interface PartitionRequest<R extends Message> {
         private R response(PartitionId partition, WriteReply response, Call call) {
             call.context().setStages(response);
             Outcome outcome = outcome(response, onlyOrdered, call);
-            return toResponse.apply(target.header(partition, response.index()), outcome);
+            var header = target.routing().now().header(target.knownEpoch(), partition, response.index(), outcome);
+            return toResponse.apply(header, outcome);
         }
     }
 

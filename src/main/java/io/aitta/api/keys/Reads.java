@@ -1,5 +1,6 @@
 package io.aitta.api.keys;
 
+import io.aitta.common.SlotRange;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
@@ -73,7 +74,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
         byte[] bytes = key.toByteArray();
         var freshness = ReadFreshness.of(consistency, maxStalenessMillis, header, table);
         return new PartitionRequest.Read<>(
-                new Target(routing, table, KeyHash.slotOf(bytes), header.getEpoch()),
+                new Target(routing, table, SlotRange.ofKey(bytes), header.getEpoch()),
                 bytes,
                 omitsBytes,
                 freshness,

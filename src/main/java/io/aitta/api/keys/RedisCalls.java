@@ -147,38 +147,38 @@ public record RedisCalls(
                 Operations.encode(Operation.newBuilder().setRedis(redis), RequestValidator.stamp(header, 0)));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
-        var target = new Target(routing, table, routing.slotRule().slotOf(table, keys), header.getEpoch());
-        if (command.isRead()) {
-            return read(
-                    target,
-                    GetOperation.newBuilder()
-                            .setRedis(redis)
-                            .setMaxReplyBytes(checks.limits().requestBytes())
-                            .build(),
-                    freshness,
-                    call);
-        }
-        return write(target, operation, call);
+        var slots = routing.slotRule().slotsOf(table, keys, List.of(invocation));
+        var target = new Target(routing, table, slots, header.getEpoch());
+        return command.isRead()
+                ? read(target, redis, freshness, call)
+                : write(target, target.write(operation).withScriptsOf(redis), call);
     }
 
-    private CompletionStage<ExecuteResponse> write(Target target, byte[] operation, Call call) {
+    private CompletionStage<ExecuteResponse> write(Target target, PartitionAccess.Write write, Call call) {
         var delivered = new AtomicReference<CompletableFuture<?>>();
         return new PartitionRequest.Write<>(
-                        target, operation, Acknowledgement.QUORUM, Outcome.getDefaultInstance(), (header, outcome) -> {
-                            var partition = target.table()
-                                    .id(0)
-                                    .sibling(header.getPositions(0).getPartition());
-                            delivered.set(publisher.delivered(partition, outcome.getPublishedIn()));
+                        target, write, Acknowledgement.QUORUM, Outcome.getDefaultInstance(), (header, outcome) -> {
+                            var first = target.table().id(0);
+                            var evaluatedIn = outcome.getLockedAtCount() > 0 || header.getPositionsCount() == 0
+                                    ? first.coordinator()
+                                    : first.sibling(header.getPositions(0).getPartition());
+                            delivered.set(publisher.delivered(evaluatedIn, outcome.getPublishedIn()));
                             return response(header, outcome.getRedis());
                         })
                 .send(partitions, call)
                 .thenCompose(response -> requireNonNull(delivered.get()).thenApply(sent -> response));
     }
 
-    private CompletionStage<ExecuteResponse> read(Target target, GetOperation get, ReadFreshness freshness, Call call) {
+    /** A read of several partitions is a write without changes at the coordinator, and is therefore always strong. */
+    private CompletionStage<ExecuteResponse> read(Target target, RedisRequest redis, ReadFreshness freshness, Call call) {
+        var get = GetOperation.newBuilder()
+                .setRedis(redis)
+                .setMaxReplyBytes(checks.limits().requestBytes())
+                .build();
         return target.read(
                 at -> partitions.get(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),
                 (header, found) -> response(header, found.outcomes().get(0)),
+                at -> write(at, at.write(Operations.encode(Operation.newBuilder().setRedis(redis), null)), call),
                 call.deadlineNanos());
     }
 

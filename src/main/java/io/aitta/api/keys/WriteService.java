@@ -1,5 +1,6 @@
 package io.aitta.api.keys;
 
+import java.util.List;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -27,11 +28,12 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var header = write.header(request);
         TableRoutes table = validator.writable(write.table(request), header, routing.now());
         write.check(request, new Checks(validator, table));
-        int slot = routing.slotRule().slotOf(table, write.keys(request));
+        var slots = routing.slotRule().slotsOf(table, write.keys(request), List.of());
         var operation = write.operation(request).setTable(validator.settings(table));
+        var target = new Target(routing, table, slots, header.getEpoch());
         return new PartitionRequest.Write<R>(
-                        new Target(routing, table, slot, header.getEpoch()),
-                        validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0))),
+                        target,
+                        target.write(validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)))),
                         validator.acknowledgement(header),
                         write.fastOutcome(request),
                         (responseHeader, outcome) -> (R) write.response(responseHeader, outcome))

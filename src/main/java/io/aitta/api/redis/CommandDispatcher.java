@@ -231,7 +231,7 @@ public final class CommandDispatcher {
                 .distinct()
                 .limit(2)
                 .toList();
-        if (mayBeAnyReplica || partitions.size() != 1) {
+        if (mayBeAnyReplica || partitions.size() != 1 || partitions.get(0).isCoordinator()) {
             return;
         }
         var partition = partitions.get(0);

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.SlotRule;
@@ -21,9 +22,10 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plans a {@link DataCommand}, using only the properties with which it is registered. Most commands become one
- * {@link Step}. A command such as MGET becomes a step for each key if its keys are in several slots of a sharded table,
- * and a command on the whole table becomes a step for each partition. Each instance serves one request.
+ * Plans a {@link DataCommand}, using only the properties with which it is registered. A command becomes one atomic
+ * {@link Step}, with two exceptions. A client that reads from replicas gets a step for each key of an MGET over several
+ * partitions. And while a sharded table has the rule of release 0.2.0 ({@link SlotRule}), a command such as MSET becomes a
+ * step for each key, and a command on the whole table a step for each partition. Each instance serves one request.
  */
 public final class CommandPlanner {
 
@@ -85,20 +87,28 @@ public final class CommandPlanner {
     }
 
     public List<Step> steps() {
-        if (command.keys() == Keys.TABLE) {
+        if (command.keys() == Keys.TABLE && !request.table().hasTransactionsAcrossPartitions()) {
             return Step.forPartitions(request.table(), SlotRange.ALL, requestOf(whole));
         }
         var keys = Lists.transform(command.keyPositions(whole), whole::getArguments);
         boolean isDivisible = command.split() != DataCommand.Split.NEVER;
-        var slot = request.services.routing().slotRule().find(request.table(), keys);
-        if (slot.isEmpty() && isDivisible) {
+        var slots = request.services.routing().slotRule().find(request.table(), keys, List.of(whole));
+        if (isDivisible && (slots.isEmpty() || readsReplicasOfSeveralPartitions(slots.get()))) {
             return byKey();
         }
-        var step = step(slot.orElseThrow(Request::crossSlot), whole);
-        if (!isDivisible || !command.isRead()) {
+        var step = step(slots.orElseThrow(Request::crossSlot), whole);
+        if (!isDivisible || !step.isRead()) {
             request.requireRequestFits(whole);
         }
         return List.of(step);
+    }
+
+    /** Such a read may be stale, and so need not show one state either. */
+    private boolean readsReplicasOfSeveralPartitions(SlotRange slots) {
+        return command.isRead()
+                && !request.isQueued
+                && request.client.levelOfKeyReads() != ReadLevel.STRONG
+                && request.table().idOf(slots).isCoordinator();
     }
 
     /** Divides the command into one step for each key, with that key's own arguments, such as its value in MSET. */
@@ -111,8 +121,8 @@ public final class CommandPlanner {
                 .toList();
     }
 
-    private int slotAt(int keyPosition) {
-        return SlotRule.slotOf(whole.getArguments(keyPosition));
+    private SlotRange slotAt(int keyPosition) {
+        return SlotRange.of(SlotRule.slotOf(whole.getArguments(keyPosition)));
     }
 
     private RedisRequest requestOf(RedisCommand part) {
@@ -124,10 +134,10 @@ public final class CommandPlanner {
                 .build();
     }
 
-    private Step step(int keySlot, RedisCommand part) {
+    private Step step(SlotRange slots, RedisCommand part) {
         var sent = requestOf(part);
         if (!command.isRead()) {
-            return new Step(request.table(), keySlot, sent, null);
+            return new Step(request.table(), slots, sent, null);
         }
         var read = GetOperation.newBuilder()
                 .setRedis(sent)
@@ -135,6 +145,6 @@ public final class CommandPlanner {
         if (command.access() == Access.READ_VALUE && (command.keys() == Keys.ONE || part.getArgumentsCount() == 2)) {
             read.setKey(part.getArguments(command.keys().first()));
         }
-        return new Step(request.table(), keySlot, sent, read.build());
+        return new Step(request.table(), slots, sent, read.build());
     }
 }

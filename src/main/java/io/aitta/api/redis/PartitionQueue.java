@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.common.PartitionId;
 import com.google.common.collect.Lists;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -8,19 +9,37 @@ import java.util.List;
 /**
  * Queues one connection's steps for one partition, in command order. Steps are sent one group at a time, and a group
  * contains only reads or only writes, so a pipelining client reads its own writes. A command's follow-up steps run
- * before the steps of later commands. Confined to the connection's thread.
+ * before the steps of later commands.
+ *
+ * <p>The queue of a table's coordinator may have the steps of any partitions, and keeps their order too. Its groups
+ * usually end where the partition changes. But a long run of writes to changing partitions forms one group, which the
+ * lanes send to the coordinator.
+ *
+ * <p>Confined to the connection's thread.
  */
 final class PartitionQueue {
     private static final int MAX_WRITES = 512;
     /** Lower than for writes, because all values read by a group are in memory at once. */
-    private static final int MAX_READS = 32;
+    static final int MAX_READS = 32;
+
+    /**
+     * How many groups a run of writes to several partitions may take before it is sent to the coordinator as one group.
+     * A turn of the coordinator takes about as long as three writes.
+     */
+    private static final int MAX_GROUPS_OF_RUN = 3;
 
     /** Follow-up steps of commands whose first steps have completed. */
     private final ArrayDeque<Step> continued = new ArrayDeque<>();
     /** First steps of commands, which come after {@link #continued}. */
     private final ArrayDeque<Step> waiting = new ArrayDeque<>();
 
+    private final boolean spansPartitions;
+
     private boolean isBusy;
+
+    PartitionQueue(PartitionId partition) {
+        spansPartitions = partition.isCoordinator();
+    }
 
     /** @param isContinued whether this is a follow-up step */
     void add(Step step, boolean isContinued) {
@@ -36,6 +55,11 @@ final class PartitionQueue {
         move(continued, group);
         if (continued.isEmpty()) {
             move(waiting, group);
+            if (!group.isEmpty() && isLongRunOfWrites(group)) {
+                while (!waiting.isEmpty() && group.size() < MAX_WRITES && mayJoinRun(waiting.peek())) {
+                    group.add(waiting.poll());
+                }
+            }
         }
         isBusy = !group.isEmpty();
         return group;
@@ -44,9 +68,35 @@ final class PartitionQueue {
     private static void move(ArrayDeque<Step> from, List<Step> group) {
         while (!from.isEmpty()
                 && hasCapacity(group, from.peek())
-                && (group.isEmpty() || group.get(0).isRead() == from.peek().isRead())) {
+                && (group.isEmpty() || areAlike(group.get(0), from.peek()))) {
             group.add(from.poll());
         }
+    }
+
+    private static boolean areAlike(Step first, Step next) {
+        return first.isRead() == next.isRead() && first.partition.equals(next.partition);
+    }
+
+    private static boolean mayJoinRun(Step step) {
+        return !step.isRead() && !step.needsItsPartition();
+    }
+
+    /** Whether a group and the writes that follow it change the partition so often that the coordinator is faster. */
+    private boolean isLongRunOfWrites(List<Step> group) {
+        if (waiting.isEmpty() || !spansPartitions) {
+            return false;
+        }
+        int groups = 1;
+        int size = group.size();
+        var previous = group.get(0).partition;
+        for (Step step : waiting) {
+            if (groups > MAX_GROUPS_OF_RUN || ++size > MAX_WRITES || !mayJoinRun(step)) {
+                break;
+            }
+            groups += step.partition.equals(previous) ? 0 : 1;
+            previous = step.partition;
+        }
+        return groups > MAX_GROUPS_OF_RUN && group.stream().allMatch(PartitionQueue::mayJoinRun);
     }
 
     private static boolean hasCapacity(List<Step> group, Step next) {

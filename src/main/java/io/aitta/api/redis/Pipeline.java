@@ -30,8 +30,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands of one connection, from when they begin until their replies are written. Commands for different
- * partitions run concurrently, those for one partition in order ({@link PartitionQueue}), and the replies come out in
+ * The commands of one connection, from when they begin until their replies are written. {@link StepQueues} decides which
+ * commands run concurrently, and the replies come out in
  * the order of the commands. Confined to the connection's thread.
  */
 final class Pipeline {
@@ -48,9 +48,7 @@ final class Pipeline {
     private final Runnable onHeldMore;
     private final PipelineWindow window;
 
-    private final Map<PartitionId, PartitionQueue> queues = new HashMap<>();
-    /** Partitions with steps that can start. */
-    private final Set<PartitionId> ready = new LinkedHashSet<>();
+    private final StepQueues queues = new StepQueues();
     /** Commands whose replies have not been written yet, in order. */
     private final ArrayDeque<PendingCommand> runs = new ArrayDeque<>();
 
@@ -110,7 +108,7 @@ final class Pipeline {
 
     /** Whether {@link #beginSteps()} has paused steps until more replies are written. */
     boolean hasPausedSteps() {
-        return !ready.isEmpty();
+        return queues.hasReady();
     }
 
     /** Whether a request must wait until the replies to all earlier commands are written. */
@@ -210,6 +208,8 @@ final class Pipeline {
             begin(run, keyed);
         } else if (plan instanceof Plan.Async async) {
             await(run, async.work());
+        } else if (plan instanceof Plan.Later undecided) {
+            await(run, undecided.work());
         } else if (plan instanceof Waiter waiter) {
             releasePermit(run);
             if (waiter.request.command.right() == Command.Right.WRITE) {
@@ -229,12 +229,11 @@ final class Pipeline {
         }
         for (Step step : plan.steps()) {
             step.run = run;
-            if (!step.isRead()) {
+            if (step.mayWrite()) {
                 client.beginWrite();
             }
-            window.readsStarted(step.isRead() ? 1 : 0);
-            queues.computeIfAbsent(step.partition, id -> new PartitionQueue()).add(step, isContinued);
-            ready.add(step.partition);
+            window.readsStarted(step.mayWrite() ? 0 : 1);
+            queues.add(step, isContinued);
         }
     }
 
@@ -258,10 +257,8 @@ final class Pipeline {
     /** Starts the steps that can start, unless the replies that wait for the client are too large. */
     void beginSteps() {
         var paused = new ArrayList<PartitionId>();
-        while (!ready.isEmpty()) {
-            var partitions = List.copyOf(ready);
-            ready.clear();
-            for (PartitionId partition : partitions) {
+        while (queues.hasReady()) {
+            for (PartitionId partition : queues.takeReady()) {
                 if (window.isOverrun(heldBytes) && !blocksNextReply(partition)) {
                     paused.add(partition);
                 } else {
@@ -270,7 +267,7 @@ final class Pipeline {
             }
         }
         if (!paused.isEmpty()) {
-            ready.addAll(paused);
+            queues.keepReady(paused);
             // These commands are now blocked on their client. Release their permits, so that other clients can be
             // admitted.
             runs.forEach(this::releasePermit);
@@ -281,12 +278,11 @@ final class Pipeline {
         PendingCommand first = runs.peek();
         return first != null
                 && first.plan != null
-                && first.plan.steps().stream().anyMatch(step -> step.partition.equals(partition));
+                && first.plan.steps().stream().anyMatch(step -> StepQueues.queueOf(step).equals(partition));
     }
 
     private void beginSteps(PartitionId partition) {
-        var queue = queues.get(partition);
-        List<Step> group = queue == null ? List.of() : queue.next();
+        List<Step> group = queues.next(partition);
         if (group.isEmpty() || account.isClosed()) {
             return;
         }
@@ -317,8 +313,11 @@ final class Pipeline {
     }
 
     private void onGroupDone(PartitionId partition, List<Step> group) {
-        var queue = requireNonNull(queues.get(partition));
-        queue.groupIsDone(group);
+        queues.groupIsDone(partition, group, () -> onStepsDone(group));
+        onHeldMore.run();
+    }
+
+    private void onStepsDone(List<Step> group) {
         for (Step step : group) {
             if (step.isPending()) {
                 continue;
@@ -329,17 +328,11 @@ final class Pipeline {
             services.statistics().addLookups(step.outcome);
             step.run.outcomeBytes += bytes;
             hold(step.run, heapBytes);
-            window.readsCompleted(step.isRead() ? 1 : 0, heapBytes);
+            window.readsCompleted(step.mayWrite() ? 0 : 1, heapBytes);
             if (--step.run.stepsLeft == 0) {
                 finish(step.run);
             }
         }
-        if (queue.isIdle()) {
-            queues.remove(partition);
-        } else {
-            ready.add(partition);
-        }
-        onHeldMore.run();
     }
 
     private void hold(PendingCommand run, long bytes) {

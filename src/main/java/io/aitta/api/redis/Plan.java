@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
-public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
+public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Plan.Later, Waiter {
     /**
      * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
      *
@@ -48,4 +48,7 @@ public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
 
     /** Any other asynchronous work. {@link Command#exclusive} decides whether other commands may overlap with it. */
     record Async(Supplier<CompletionStage<Reply>> work) implements Plan {}
+
+    /** Asynchronous work that decides how the command continues. Only for {@linkplain Command#exclusive exclusive} commands. */
+    record Later(Supplier<CompletionStage<Plan>> work) implements Plan {}
 }

@@ -2,6 +2,10 @@ package io.aitta.api.redis;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.DataCommands;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -27,7 +31,10 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The part of a command in one partition. It completes with either an outcome or an error. */
+/**
+ * The part of a command in one partition, or a whole command at the table's coordinator. It completes with either an
+ * outcome or an error.
+ */
 public final class Step {
 
     private static final int SMALL_OUTCOME_BYTES = 256;
@@ -43,15 +50,16 @@ public final class Step {
     /** The routes by which the step was planned. */
     final TableRoutes table;
 
+    /** The partition that owns the {@link #slots}, or else the table's coordinator. */
     final PartitionId partition;
-    /** The slot of the step's keys, or {@link io.aitta.api.SlotRule#SEVERAL}. */
-    private final int slot;
-    /** The slots that the partition must own, if the step is for all its keys; otherwise null. */
-    private @Nullable SlotRange allSlots;
+    /** See {@link io.aitta.api.SlotRule#find}. */
+    private final SlotRange slots;
+    /** Whether the step is for all keys of the {@link #slots}, and may be divided if they belong to several partitions. */
+    private final boolean isDivisible;
 
     final RedisRequest request;
 
-    /** The read operation to send; null if the step is a write. */
+    /** The read operation; null if the step is a write. See also {@link #isRead}. */
     final @Nullable GetOperation read;
 
     /** The command that this step belongs to; set when the command starts. */
@@ -71,12 +79,33 @@ public final class Step {
      */
     List<LogPosition> written = List.of();
 
-    public Step(TableRoutes table, int slot, RedisRequest request, @Nullable GetOperation read) {
+    public Step(TableRoutes table, SlotRange slots, RedisRequest request, @Nullable GetOperation read) {
+        this(table, slots, false, request, read);
+    }
+
+    private Step(TableRoutes table, SlotRange slots, boolean isDivisible, RedisRequest request, @Nullable GetOperation read) {
         this.table = table;
-        this.slot = slot;
-        this.partition = table.idOfSlot(slot);
+        this.slots = slots;
+        this.isDivisible = isDivisible;
+        this.partition = table.idOf(slots);
         this.request = request;
         this.read = read;
+    }
+
+    /** Whether the step's declared keys belong to several partitions. */
+    public boolean isForCoordinator() {
+        return partition.isCoordinator();
+    }
+
+    /** Whether the step is about its partition itself, as TIME is, so that the coordinator cannot run it instead. */
+    boolean needsItsPartition() {
+        if (isForCoordinator() || request.getTransaction()) {
+            return false;
+        }
+        var command = request.getCommands(0);
+        var definition = DataCommands.definitionOf(command);
+        return definition.access() == DataCommand.Access.ADMIN
+                || !command.hasScript() && definition.keyPositions(command).isEmpty();
     }
 
     public List<LogPosition> written() {
@@ -89,30 +118,31 @@ public final class Step {
     static List<Step> forPartitions(TableRoutes table, SlotRange slots, RedisRequest request) {
         return table.partitionsIn(slots)
                 .mapToObj(table::slotsOf)
-                .map(owned -> {
-                    var step = new Step(table, owned.first(), request, null);
-                    step.allSlots = owned;
-                    return step;
-                })
+                .map(owned -> new Step(table, owned, true, request, null))
                 .toList();
     }
 
     Write write() {
-        byte[] operation = Operations.encode(Operation.newBuilder().setRedis(request), null);
-        var write = allSlots == null
-                ? Write.toKeys(partition, slot, operation)
-                : Write.toAllKeys(partition, allSlots, operation);
-        for (var command : request.getCommandsList()) {
-            if (command.hasScript()) {
-                return write.withScript();
-            }
+        var operation = Operation.newBuilder().setRedis(request);
+        if (isDivisible) {
+            return Write.toAllKeys(partition, slots, Operations.encode(operation, null));
         }
-        return write;
+        if (slots.equals(SlotRange.ALL) && isForWholeTable()) {
+            // A partition that has split meanwhile must reject the step, instead of running it over its own keys only.
+            operation.setSlots(SlotRanges.encode(slots));
+        }
+        return Write.toKeys(partition, slots, Operations.encode(operation, null)).withScriptsOf(request);
+    }
+
+    private boolean isForWholeTable() {
+        return request.getCommandsList().stream().anyMatch(command -> DataCommands.definitionOf(command).keys() == Keys.TABLE);
     }
 
     /** The same read, with newer routes. */
     Step in(TableRoutes newer) {
-        return new Step(newer, slot, request, read);
+        var moved = new Step(newer, slots, request, read);
+        moved.run = run;
+        return moved;
     }
 
     void onReadOutcome(GetOutcome found) {
@@ -186,12 +216,17 @@ public final class Step {
         return outcome == null && error == null;
     }
 
+    /** Whether the step is sent as a read. The coordinator gets reads in the same way as writes. */
     boolean isRead() {
-        return read != null;
+        return read != null && !isForCoordinator();
+    }
+
+    boolean mayWrite() {
+        return read == null;
     }
 
     boolean mayHaveWritten() {
-        return !isRead()
+        return mayWrite()
                 && (error == null ? outcome().hasRedis() && !isError(outcome().getRedis()) : error.isOutcomeUnknown());
     }
 

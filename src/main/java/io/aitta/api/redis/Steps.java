@@ -42,7 +42,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
      * Runs a group of steps for one partition. If the first reads are slow or large, the remaining reads are not run,
      * and stay {@link Step#isPending pending}.
      *
-     * @param group only reads, or only writes
+     * @param group only reads, or only writes. The writes may be for several partitions, and still keep their order
      */
     CompletableFuture<Void> runFirst(List<Step> group, ReadLevel level, long deadlineNanos) {
         return group.get(0).isRead() ? read(group, level, deadlineNanos, true, 0) : write(group, deadlineNanos);
@@ -52,8 +52,24 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     public CompletableFuture<Void> readAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
         return CompletableFuture.allOf(
                 steps.stream().collect(Collectors.groupingBy(step -> step.partition)).values().stream()
-                        .map(group -> read(group, level, deadlineNanos, false, 0))
+                        .map(group -> run(group, level, deadlineNanos))
                         .toArray(CompletableFuture[]::new));
+    }
+
+    /** Runs all steps of a group. */
+    private CompletableFuture<Void> run(List<Step> group, ReadLevel level, long deadlineNanos) {
+        return group.get(0).isRead() ? read(group, level, deadlineNanos, false, 0) : write(group, deadlineNanos);
+    }
+
+    /** Runs reads one partition after the other, so that none shows an older state than the read before it. */
+    private CompletableFuture<Void> readInOrder(List<Step> steps, ReadLevel level, long deadlineNanos) {
+        int end = 1;
+        while (end < steps.size() && steps.get(end).partition.equals(steps.get(0).partition)) {
+            end++;
+        }
+        var first = run(steps.subList(0, end), level, deadlineNanos);
+        var rest = steps.subList(end, steps.size());
+        return rest.isEmpty() ? first : first.thenCompose(done -> readInOrder(rest, level, deadlineNanos));
     }
 
     private CompletableFuture<Void> write(List<Step> group, long deadlineNanos) {
@@ -113,7 +129,11 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                         newer -> {
                             var moved =
                                     group.stream().map(step -> step.in(newer)).toList();
-                            return readAll(moved, level, deadlineNanos).thenRun(() -> {
+                            // More reads than a pipeline's group are the parts of one command, and have no order.
+                            var done = moved.size() > PartitionQueue.MAX_READS
+                                    ? readAll(moved, level, deadlineNanos)
+                                    : readInOrder(moved, level, deadlineNanos);
+                            return done.thenRun(() -> {
                                 for (int i = 0; i < group.size(); i++) {
                                     group.get(i).outcome = moved.get(i).outcome;
                                     group.get(i).error = moved.get(i).error;

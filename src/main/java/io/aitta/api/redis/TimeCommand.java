@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.common.SlotRange;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.LogClock;
@@ -57,6 +58,6 @@ public final class TimeCommand {
                 .addCommands(DataCommands.named("time").with(List.of()))
                 .setTable(table.redisSettings(request.services.limits()))
                 .build();
-        return new Plan.Keyed(List.of(new Step(table, 0, time, null)), replies -> Reply.value(replies.get(0)));
+        return new Plan.Keyed(List.of(new Step(table, SlotRange.of(0), time, null)), replies -> Reply.value(replies.get(0)));
     }
 }

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.common.SlotRange;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.SlotRule;
@@ -27,8 +28,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * MULTI, EXEC and WATCH. The queued commands run as one operation on a single partition's primary, and their effects
- * form one log entry, so they become visible atomically.
+ * MULTI, EXEC and WATCH. The queued commands run as one operation on the primary of their keys' partition, or
+ * else at the table's coordinator, so their effects become visible atomically.
  */
 public final class TransactionCommands {
     /**
@@ -236,8 +237,8 @@ public final class TransactionCommands {
             table = other;
         }
 
-        private int slotIn(TableRoutes routes) {
-            return slotRule.find(routes, keys).orElseThrow(Request::crossSlot);
+        private SlotRange slotsIn(TableRoutes routes) {
+            return slotRule.find(routes, keys, operation.getCommandsList()).orElseThrow(Request::crossSlot);
         }
 
         private Plan part(Request command) {
@@ -268,7 +269,8 @@ public final class TransactionCommands {
             }
             if (!(plan instanceof Plan.Keyed keyed)
                     || command.command.keys() == Keys.TABLE
-                            && (keyed.steps().size() > 1 || command.table().isSharded())) {
+                            && (keyed.steps().size() > 1
+                            || command.table().isSharded() && !command.table().hasTransactionsAcrossPartitions())) {
                 throw RedisException.limit("'" + command.command.name() + "' is not possible within a transaction");
             }
             if (changesTracking && command.command.right() == Command.Right.READ) {
@@ -309,7 +311,7 @@ public final class TransactionCommands {
         Plan plan() {
             var request = Scripts.deduplicate(operation).build();
             exec.requireRequestFits(request);
-            var steps = table == null ? List.<Step>of() : List.of(new Step(table, slotIn(table), request, null));
+            var steps = table == null ? List.<Step>of() : List.of(new Step(table, slotsIn(table), request, null));
             return new Plan.Keyed(steps, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {

@@ -35,12 +35,13 @@ public final class DataCommand {
     }
 
     /**
-     * How a command is divided if its keys are in several slots of a sharded table. Each part gets one key and the
+     * How a command is divided if it cannot run as a whole, or need not: before the upgrade to transactions across
+     * partitions is finalized, and for a read from replicas (READONLY). Each part gets one key and the
      * arguments up to the next key: {@code MSET a 1 b 2} becomes {@code MSET a 1} and {@code MSET b 2}.
      * {@link Replies#merge} combines the replies.
      */
     public enum Split {
-        /** The command is not divided. Keys in several slots are rejected with CROSSSLOT. */
+        /** The command is never divided. */
         NEVER,
         /** One command for each key, in order. */
         BY_KEY

@@ -1,5 +1,6 @@
 package io.aitta.kv.redis;
 
+import io.aitta.common.Feature;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
@@ -68,6 +69,14 @@ public final class Invocation extends Arguments {
 
     public TableSettings table() {
         return table;
+    }
+
+    /**
+     * Whether all keys that the command uses must have one slot. That is the rule for a sharded table until the upgrade
+     * to transactions across partitions is finalized.
+     */
+    public boolean needsOneSlot() {
+        return table.getSharded() && !Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(table.getClusterVersion());
     }
 
     /** The time to live of a new key if the command specifies none, in milliseconds; 0 if such keys never expire. */

@@ -26,6 +26,13 @@ public final class WrongPartition extends RuntimeException {
         return rowKey;
     }
 
+    /** Throws this exception unless the partition owns all of the needed slots. */
+    public static void check(SlotRange needed, SlotRange owned) {
+        if (!owned.contains(needed)) {
+            throw new WrongPartition(owned);
+        }
+    }
+
     public static String describe(SlotRange owned) {
         return "the table is being split, and the partition now owns the slots " + owned.first() + " to "
                 + owned.last();

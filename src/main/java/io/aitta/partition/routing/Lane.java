@@ -406,8 +406,8 @@ final class Lane {
     // ---- splits -------------------------------------------------------------------------------------------------
 
     /**
-     * Reroutes writes that the primary has rejected because a split has moved their slots. If this node's topology does
-     * not show the split yet, the writes stay at the front of the queue, and the lane pauses until the next sweep.
+     * Reroutes writes that the primary has rejected because a split has moved their slots, or because a script has left
+     * the partition. If this node's topology does not show the split yet, the writes stay at the front of the queue, and the lane pauses until the next sweep.
      */
     private void redirect(List<QueuedWrite> misrouted) {
         for (var write : Lists.reverse(misrouted)) {
@@ -416,7 +416,13 @@ final class Lane {
             }
             requeue(write, WriteDelay.MISROUTED);
         }
-        followSplits();
+        if (!followSplits()) {
+            // After a connection's first misrouted write, the primary rejects the others unseen, to keep their order.
+            var connections = new HashSet<Integer>();
+            misrouted.stream()
+                    .filter(write -> write.connection() == 0 || connections.add(write.connection()))
+                    .forEach(table::onLeftPartition);
+        }
         redistribute();
         if (queue.contains(misrouted.get(0))) {
             pauseIfNeeded(WriteDelay.SPLIT_UNKNOWN);
@@ -436,13 +442,9 @@ final class Lane {
      * Moves each queued write to the lane that now owns its slots. Waiters that this lane's primary may have stay here.
      */
     private void redistribute() {
-        for (var write : queue.removeAll(any -> true)) {
-            if (write.isBound()) {
-                queue.addLast(write);
-            } else if (write.isNeeded()) {
-                table.add(write);
-            }
-        }
+        var movable = queue.removeAll(write -> !write.isBound());
+        movable.removeIf(write -> !write.isNeeded());
+        table.addAll(movable);
     }
 
     // ---- time, and the end --------------------------------------------------------------------------------------

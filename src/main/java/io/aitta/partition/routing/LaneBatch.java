@@ -83,12 +83,12 @@ final class LaneBatch {
          */
         boolean admits(QueuedWrite write) {
             if (writes.isEmpty()) {
-                return !isConditional || !write.call.isFast;
+                return !isConditional || !write.isFast();
             }
             var last = writes.get(writes.size() - 1);
             return writes.size() < MAX_OPERATIONS
                     && bytes + write.write.operation().length <= MAX_BYTES
-                    && write.call.isFast == last.call.isFast
+                    && write.isFast() == last.isFast()
                     && !last.write.isDivisible()
                     && (write.call == last.call || !write.call.hasFilledEntry);
         }
@@ -164,7 +164,7 @@ final class LaneBatch {
      * acknowledged may be lost, and another attempt could then apply writes that the next batch has too.
      */
     boolean isFast() {
-        return writes.get(0).call.isFast;
+        return writes.get(0).isFast();
     }
 
     boolean isInFlight() {

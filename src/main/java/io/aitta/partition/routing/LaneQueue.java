@@ -68,14 +68,16 @@ final class LaneQueue implements Iterable<QueuedWrite> {
     }
 
     /**
-     * Moves writes from the front into a batch for as long as the batch admits them, skipping the held connections.
+     * Moves writes from the front into a batch for as long as the batch admits them, skipping the held connections and
+     * the writes that wait for other lanes ({@link StreamOrder}).
      *
      * @param prepare is called for each write that leaves the queue, and returns false if the write must be dropped
      */
     void fill(LaneBatch.Builder batch, Predicate<QueuedWrite> prepare) {
         var held = new ArrayList<QueuedWrite>(0);
+        var firstWaiting = new HashMap<Integer, QueuedWrite>(0);
         for (QueuedWrite write; (write = writes.peek()) != null; writes.remove()) {
-            if (!heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection())) {
+            if (!heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection()) || waitsForOtherLane(write, firstWaiting)) {
                 held.add(write);
                 continue;
             }
@@ -89,6 +91,24 @@ final class LaneQueue implements Iterable<QueuedWrite> {
             }
         }
         Lists.reverse(held).forEach(writes::addFirst);
+    }
+
+    /**
+     * In the coordinator's lane, the later writes of a connection wait too, because they may share other slots with the
+     * write that waits.
+     *
+     * @param firstWaiting for each connection, the earliest write for the coordinator that was found waiting so far
+     */
+    private static boolean waitsForOtherLane(QueuedWrite write, Map<Integer, QueuedWrite> firstWaiting) {
+        var first = firstWaiting.isEmpty() ? null : firstWaiting.get(write.connection());
+        if (first != null && write.follows(first)) {
+            return true;
+        }
+        boolean waits = write.awaitsOtherWrite();
+        if (waits && write.needsCoordinator()) {
+            firstWaiting.put(write.connection(), write);
+        }
+        return waits;
     }
 
     /** Keeps a connection's writes out of all batches until {@link #release}, or until the hold times out. */

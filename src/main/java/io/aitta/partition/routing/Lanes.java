@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import java.util.ArrayList;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
@@ -116,11 +117,11 @@ final class Lanes {
             boolean isFast = acknowledgement == Acknowledgement.FAST;
             var call = new QueuedWrite.Call(isFast, policy, deadlineNanos - clock.nanos(), observer);
             var table = tableOf(writes.get(0));
-            table.change(() -> {
-                for (int i = 0; i < writes.size(); i++) {
-                    table.add(new QueuedWrite(call, i, writes.get(i), deadlineNanos));
-                }
-            });
+            var queued = new ArrayList<QueuedWrite>(writes.size());
+            for (int i = 0; i < writes.size(); i++) {
+                queued.add(new QueuedWrite(call, i, writes.get(i), deadlineNanos));
+            }
+            table.change(() -> table.addAll(queued));
         }
     }
 

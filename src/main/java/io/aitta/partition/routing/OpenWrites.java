@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import java.util.function.Consumer;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -32,6 +33,17 @@ final class OpenWrites {
         return head.next == head;
     }
 
+    /** Whether any lane still owes a response for the write. */
+    static boolean isOpen(Link write) {
+        return write.next != write;
+    }
+
+    void forEach(Consumer<QueuedWrite> action) {
+        for (Link link = head.next; link instanceof QueuedWrite write; link = link.next) {
+            action.accept(write);
+        }
+    }
+
     /** Takes over the duty to respond to a write, from another lane if the write has followed a split. */
     void add(QueuedWrite write) {
         if (!write.isComplete) {
@@ -59,6 +71,7 @@ final class OpenWrites {
         remove(write);
         if (!write.isComplete) {
             write.isComplete = true;
+            table.onEnded(write);
             var response = new Response(write.position, write.write.weight(), partition, reply);
             table.later(() -> write.call.observer.accept(response));
         }

@@ -232,6 +232,12 @@ final class QueuedWait extends QueuedWrite {
                 : Operations.with(write.operation(), Operation.newBuilder().setWait(wait));
     }
 
+    /** The coordinator has no waiters. */
+    @Override
+    boolean mayBeCoordinated() {
+        return false;
+    }
+
     /** Only the first attempt may be deferred. Younger waiters would overtake one that is registering again. */
     @Override
     boolean mayBeDeferred() {

@@ -2,6 +2,10 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.List;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
@@ -70,11 +74,96 @@ class QueuedWrite extends OpenWrites.Link {
     /** Whether the primary has last set this write aside because of a locked key. */
     private boolean isAtLock;
 
+    private boolean needsCoordinator;
+
+    /** The writes in other lanes that must have their responses before this one is sent: see {@link StreamOrder}. */
+    private @Nullable List<QueuedWrite> awaited;
+
+    /** Whether another write has begun to {@link #await} this one. */
+    boolean isAwaited;
+
+    /** Null until {@link #keySlots} is called. */
+    private int @Nullable [] keySlots;
+
     QueuedWrite(Call call, int position, Write write, long deadlineNanos) {
         this.call = call;
         this.position = position;
         this.write = write;
         this.deadlineNanos = deadlineNanos;
+        this.needsCoordinator = write.partition().isCoordinator();
+    }
+
+    /** Whether the table's coordinator can evaluate this write in place of a partition. */
+    boolean mayBeCoordinated() {
+        return write.slots() != null && !write.isDivisible();
+    }
+
+    /** Sends this write to the coordinator from now on, if it {@linkplain #mayBeCoordinated may go there}. */
+    final void requireCoordinator() {
+        needsCoordinator |= mayBeCoordinated();
+    }
+
+    final boolean needsCoordinator() {
+        return needsCoordinator;
+    }
+
+    /** Whether the write is acknowledged before it is committed. The coordinator responds only after the commit. */
+    final boolean isFast() {
+        return call.isFast && !needsCoordinator;
+    }
+
+    /** Whether the write belongs to a gRPC stream, which may have any number of calls in progress. */
+    final boolean isOfStream() {
+        return !call.policy.isOwnConnection() && write.connection() != 0 && write.slots() != null;
+    }
+
+    /** Whether the other write has the same connection, and was made before this one. */
+    final boolean follows(QueuedWrite other) {
+        return connection() == other.connection()
+                && (call == other.call ? position > other.position : call.number - other.call.number > 0);
+    }
+
+    /** The slots of the declared keys, in ascending order. The write must have slots, and must not be divisible. */
+    final int[] keySlots() {
+        if (keySlots == null) {
+            var range = requireNonNull(write.slots());
+            keySlots = range.first() == range.last() ? new int[] {range.first()} : Operations.slotsOf(write.operation());
+        }
+        return keySlots;
+    }
+
+    final boolean hasKeyIn(SlotRange range) {
+        if (!requireNonNull(write.slots()).overlaps(range)) {
+            return false;
+        } else if (write.isDivisible()) {
+            return true;
+        }
+        int found = Arrays.binarySearch(keySlots(), range.first());
+        int next = found < 0 ? -found - 1 : found;
+        return next < keySlots().length && keySlots()[next] <= range.last();
+    }
+
+    final boolean sharesSlotWith(QueuedWrite other) {
+        var range = requireNonNull(other.write.slots());
+        return hasKeyIn(range)
+                && (other.write.isDivisible() || Arrays.stream(other.keySlots()).anyMatch(slot -> hasKeyIn(SlotRange.of(slot))));
+    }
+
+    /** Keeps this write out of all batches until an earlier write has its response. */
+    final void await(QueuedWrite earlier) {
+        if (awaited == null) {
+            awaited = new ArrayList<>(2);
+        }
+        awaited.add(earlier);
+        earlier.isAwaited = true;
+    }
+
+    final boolean awaitsOtherWrite() {
+        if (awaited == null) {
+            return false;
+        }
+        awaited.removeIf(earlier -> !OpenWrites.isOpen(earlier));
+        return !awaited.isEmpty();
     }
 
     /** A copy of this write to all keys, restricted to the given slots, for one of the partitions that it spans. */

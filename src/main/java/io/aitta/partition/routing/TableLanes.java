@@ -2,6 +2,9 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
+import java.util.HashSet;
+import java.util.HashMap;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -25,6 +28,10 @@ import org.slf4j.LoggerFactory;
  * writes to a slot keep their order across splits, whatever the callers know of the topology. This object's lock guards
  * the lanes and their writes.
  *
+ * <p>The lane of the table's coordinator owns no slots. It gets the atomic writes that no other lane can take: those whose
+ * slots belong to several lanes, and scripts that have left their partition. A write changes lanes only when it is known
+ * to have had no effect, so it is still applied at most once.
+ *
  * <p>A bug in a lane, such as a broken invariant, never reaches the thread that has called in, which may be the node's
  * router or a port's event loop. The lane's writes fail, and the partition gets a fresh lane ({@link Lane#abort}).
  */
@@ -44,6 +51,9 @@ final class TableLanes {
 
     @SuppressWarnings("UnnecessaryLambda") // Round.atEnd recognizes a repeated action by its identity.
     private final Runnable flush = () -> Round.run(() -> change(this::send));
+
+    private final CrossingScripts crossingScripts = new CrossingScripts();
+    private final StreamOrder streamOrder = new StreamOrder();
 
     private boolean isClosed;
 
@@ -168,8 +178,66 @@ final class TableLanes {
     }
 
     /**
+     * Like {@link #add} for each write. But if a call {@linkplain WritePolicy#keepsOrderAcrossPartitions keeps its order},
+     * and no one lane can take all its writes, the coordinator's lane gets them all.
+     *
+     * @param writes includes, for each of their calls, all writes that have not had their outcome
+     */
+    void addAll(List<QueuedWrite> writes) {
+        if (writes.size() > 1 && hasCoordinator()) {
+            var calls = callsInSeveralLanes(writes);
+            for (var write : writes) {
+                if (calls.contains(write.call)) {
+                    write.requireCoordinator();
+                }
+            }
+        }
+        writes.forEach(this::add);
+    }
+
+    private Set<QueuedWrite.Call> callsInSeveralLanes(List<QueuedWrite> writes) {
+        var several = new HashSet<QueuedWrite.Call>(0);
+        var firstLanes = new HashMap<QueuedWrite.Call, Lane>(2);
+        for (var write : writes) {
+            if (write.call.policy.keepsOrderAcrossPartitions() && write.mayBeCoordinated()) {
+                var lane = laneOf(write);
+                if (lane == null || firstLanes.computeIfAbsent(write.call, call -> lane) != lane) {
+                    several.add(write.call);
+                }
+            }
+        }
+        return several;
+    }
+
+    /** The lane that owns all slots of a write; null if there is none, or the write is known to need other keys too. */
+    private @Nullable Lane laneOf(QueuedWrite write) {
+        if (write.needsCoordinator()
+                || write.write.hasScript() && crossingScripts.contains(write.write.scripts(), node.clock.nanos())) {
+            return null;
+        }
+        var slots = requireNonNull(write.write.slots());
+        var lane = owners.floorEntry(slots.first()).getValue();
+        return requireNonNull(lane.slots).contains(slots) ? lane : null;
+    }
+
+    private boolean hasCoordinator() {
+        return node.placements.hasCoordinator(first);
+    }
+
+    /**
+     * Reports that a partition has rejected a write as misrouted, although the topology shows no split that explains
+     * this. If the write has a script, the script has probably used an undeclared key, and now needs the coordinator.
+     */
+    void onLeftPartition(QueuedWrite write) {
+        if (write.write.hasScript() && hasCoordinator()) {
+            write.requireCoordinator();
+            crossingScripts.add(write.write.scripts(), node.clock.nanos());
+        }
+    }
+
+    /**
      * Appends a write to the lane that owns its slots. If several lanes own them, the write is divided among those
-     * lanes, or rejected if it must be atomic.
+     * lanes, or goes to the coordinator if it must be atomic.
      */
     void add(QueuedWrite write) {
         var slots = write.write.slots();
@@ -182,20 +250,32 @@ final class TableLanes {
             lane(write.write.partition().partition()).add(write);
             return;
         }
-        var lane = owners.floorEntry(slots.first()).getValue();
-        var owned = requireNonNull(lane.slots);
-        if (owned.contains(slots)) {
+        var lane = laneOf(write);
+        if (lane != null) {
+            streamOrder.toPartition(write);
             lane.add(write);
         } else if (write.write.isDivisible()) {
+            int last = requireNonNull(owners.floorEntry(slots.first()).getValue().slots).last();
             // The caller gets the responses of the parts instead.
             OpenWrites.remove(write);
-            add(write.part(new SlotRange(slots.first(), owned.last())));
-            add(write.part(new SlotRange(owned.last() + 1, slots.last())));
+            onEnded(write);
+            add(write.part(new SlotRange(slots.first(), last)));
+            add(write.part(new SlotRange(last + 1, slots.last())));
+        } else if (write.mayBeCoordinated() && hasCoordinator()) {
+            write.requireCoordinator();
+            streamOrder.toCoordinator(write, owners.values());
+            lane(PartitionId.COORDINATOR).add(write);
         } else {
-            String message =
-                    "the table '" + first.table() + "' is sharded now, so the keys of an atomic request need one"
-                            + " hash slot, as keys with the same {tag} have";
-            lane.open.complete(write, new Rejection(ErrorReason.CROSS_SLOT, message));
+            String message = "the keys of the request are now in several partitions of the table '" + first.table() + "'";
+            lane(0).open.complete(write, new Rejection(ErrorReason.CROSS_SLOT, message));
+        }
+    }
+
+    /** Reports that a write has its response, or was replaced by its parts. */
+    void onEnded(QueuedWrite write) {
+        streamOrder.onComplete(write);
+        if (write.isAwaited) {
+            lanes.values().forEach(this::markReady);
         }
     }
 

@@ -227,7 +227,7 @@ class PartitionRouterTest {
     @Test
     void aScriptIsResentAfterItsDeadlineWithoutTheTimedOutWritesOfOtherCallers() {
         placements.primary = Optional.of(N2);
-        var script = PartitionAccess.Write.toPartition(PARTITION, key("script")).withScript();
+        var script = new PartitionAccess.Write(PARTITION, null, false, key("script"), 0, 1);
         var other = PartitionAccess.Write.toPartition(PARTITION, key("other"));
         var ofOther = new Responses();
         long deadline = deadline(Duration.ofSeconds(1));

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param master the node shown as the master; null if there is no such table, or none of its voters is reachable
  * @param replicas the other reachable nodes that have a replica; empty if all nodes are masters
- * @param allAreMasters whether every node calls itself a master: true for a sharded table, and in the Redis mode
+ * @param allAreMasters whether every node calls itself a master: true for a table that splits by itself, and in the Redis mode
  *     standalone
  * @param isCluster whether the table presents itself as a Redis Cluster
  */
@@ -41,8 +41,8 @@ public record ReplicationView(
         }
         var routes = routing.table(server);
         boolean isStandalone = routes.redisMode() == RedisMode.REDIS_MODE_STANDALONE;
-        boolean isCluster = routes.redisMode() == RedisMode.REDIS_MODE_CLUSTER || routes.isSharded() && !isStandalone;
-        boolean allAreMasters = isStandalone || routes.isSharded();
+        boolean isCluster = routes.isRedisCluster();
+        boolean allAreMasters = isStandalone || routes.splitsByItself();
         var ranges = new ClusterView(routing.topology(), routing, server, isExternal).ranges();
         return ranges.isEmpty()
                 ? new ReplicationView(null, List.of(), allAreMasters, isCluster)

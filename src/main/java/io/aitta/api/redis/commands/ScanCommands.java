@@ -1,5 +1,7 @@
 package io.aitta.api.redis.commands;
 
+import io.aitta.kv.DataCommands;
+import io.aitta.api.redis.CommandPlanner;
 import com.google.protobuf.ByteString;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.redis.Cursors.Position;
@@ -120,7 +122,18 @@ public final class ScanCommands {
                 .whenComplete((done, failure) -> walk.releaseSnapshots());
     }
 
+    /**
+     * Whether a command on all keys must run at the coordinator to show one state, because the snapshots of several
+     * partitions are not taken at one point in time. A Redis Cluster does not promise one state, and neither does a replica.
+     */
+    static boolean needsCoordinator(Request request) {
+        return request.table().isSplitSingleRedis() && request.client.readLevel() == ReadLevel.STRONG && !request.isQueued();
+    }
+
     public static Plan keys(Request request) {
+        if (needsCoordinator(request)) {
+            return CommandPlanner.plan(request, DataCommands.named("keys"));
+        }
         var pattern = new Glob(request.raw(1));
         var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
         var found = new ArrayList<ByteString>();

@@ -1,5 +1,7 @@
 package io.aitta.api.redis.commands;
 
+import io.aitta.kv.DataCommands;
+import io.aitta.api.redis.CommandPlanner;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
@@ -22,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * arrive during a scan share the following scan.
  *
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
- * large to scan gets an error, unless the operator has chosen estimates. Thread-safe.
+ * large to scan gets an error, unless the operator has chosen estimates. A table that has several partitions and presents
+ * itself as a single Redis is counted by its coordinator, so that the count is that of one state. Thread-safe.
  */
 public final class SizeCommand {
     /**
@@ -33,6 +36,12 @@ public final class SizeCommand {
 
     /** The same kind of bound in bytes. A scan reads the values too, except for the chunks of large strings. */
     private static final long MAX_BYTES_PER_SECOND = 1L << 30;
+
+    /** The coordinator locks the whole table while it counts, so it must not take long. */
+    private static final long MAX_LOCKED_KEYS = 100_000;
+
+    /** The coordinator reads the values too, and has a limit of twice this size. */
+    private static final long MAX_LOCKED_BYTES = 32 << 20;
 
     private static final String ADVICE = "DBSIZE counts them all. INFO keyspace has an estimate, and DBSIZE replies"
             + " with that estimate if aitta.redis.estimate-dbsize is on";
@@ -51,23 +60,43 @@ public final class SizeCommand {
     }
 
     Plan plan(Request request) {
+        if (ScanCommands.needsCoordinator(request)) {
+            return new Plan.Later(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
+                    .thenApply(total -> atCoordinator(request, total)));
+        }
         var table = request.table().id(0);
         return new Plan.Async(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
                 .thenCompose(total -> {
                     if (total.exact() || estimates) {
                         return CompletableFuture.completedFuture(total.keys());
                     } else if (isTooLargeToScan(total, request.services.node().deadline())) {
-                        throw RedisException.limit("the table has about " + total.keys() + " keys: " + ADVICE);
+                        throw tooManyKeys(total);
                     }
                     return joinNextScan(table, request);
                 })
                 .thenApply(Reply::integer));
     }
 
+    private Plan atCoordinator(Request request, Estimate total) {
+        if (estimates && !total.exact()) {
+            return Reply.integer(total.keys());
+        } else if (total.keys() > MAX_LOCKED_KEYS || scannedBytes(total) > MAX_LOCKED_BYTES) {
+            throw tooManyKeys(total);
+        }
+        return CommandPlanner.plan(request, DataCommands.named("dbsize"));
+    }
+
+    private static RedisException tooManyKeys(Estimate total) {
+        return RedisException.limit("the table has about " + total.keys() + " keys: " + ADVICE);
+    }
+
+    private static long scannedBytes(Estimate total) {
+        return Math.min(total.bytes(), total.keys() * Chunks.MAX_UNCHUNKED);
+    }
+
     private static boolean isTooLargeToScan(Estimate total, Duration deadline) {
         double seconds = deadline.toMillis() / 1e3;
-        long scannedBytes = Math.min(total.bytes(), total.keys() * Chunks.MAX_UNCHUNKED);
-        return total.keys() > MAX_KEYS_PER_SECOND * seconds || scannedBytes > MAX_BYTES_PER_SECOND * seconds;
+        return total.keys() > MAX_KEYS_PER_SECOND * seconds || scannedBytes(total) > MAX_BYTES_PER_SECOND * seconds;
     }
 
     /**

@@ -3,6 +3,7 @@ package io.aitta.kv.redis.collections;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
+import java.util.stream.IntStream;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
@@ -105,24 +106,33 @@ public final class SortCommand implements Action {
         }
     }
 
-    /**
-     * Reads the pattern of BY or GET. In a sharded table, a pattern with a star must have the hash tag of the sorted
-     * key before the star, so that all keys it forms are in the same slot.
-     */
+    /** Reads the pattern of BY or GET. */
     private String pattern(int position) {
+        if (call.needsOneSlot() && formsKeysInOtherSlots(call, position)) {
+            throw new RedisException("ERR " + call.word(position - 1) + " option of SORT denied in Cluster mode when"
+                    + " keys formed by the pattern may be in different slots.");
+        }
+        return call.bytes(position).toString(StandardCharsets.ISO_8859_1);
+    }
+
+    /** Whether a call of SORT or SORT_RO may read keys outside the slot of the sorted key. */
+    public static boolean readsOtherSlots(Arguments call) {
+        return IntStream.range(3, call.size())
+                .anyMatch(i -> (call.word(i - 1).equals("BY") || call.word(i - 1).equals("GET"))
+                        && formsKeysInOtherSlots(call, i));
+    }
+
+    /** Whether a pattern has a star, and lacks the hash tag of the sorted key before the star. */
+    private static boolean formsKeysInOtherSlots(Arguments call, int position) {
         String pattern = call.bytes(position).toString(StandardCharsets.ISO_8859_1);
         int star = pattern.indexOf('*');
         int open = pattern.indexOf('{');
         int close = pattern.indexOf('}', open);
-        boolean isInSlot = open >= 0 && close > open + 1 && close < star && slotAt(position) == slotAt(1);
-        if (call.table().getSharded() && star >= 0 && !isInSlot) {
-            throw new RedisException("ERR " + call.word(position - 1) + " option of SORT denied in Cluster mode when"
-                    + " keys formed by the pattern may be in different slots.");
-        }
-        return pattern;
+        boolean isInSlot = open >= 0 && close > open + 1 && close < star && slotAt(call, position) == slotAt(call, 1);
+        return star >= 0 && !isInSlot;
     }
 
-    private int slotAt(int position) {
+    private static int slotAt(Arguments call, int position) {
         return KeyHash.slotOf(call.bytes(position).toByteArray());
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.kv.redis.scripts;
 
+import io.aitta.kv.redis.KeyScan;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.KeyHash;
@@ -99,7 +100,7 @@ public final class ScriptCall {
             throw Scripts.notFound();
         } else if (isReadOnlyCommand && script().getWrites()) {
             throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
-        } else if (script().getNoCluster() && call.table().getSharded()) {
+        } else if (script().getNoCluster() && call.needsOneSlot()) {
             throw new RedisException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
         }
         keyCount = (int) count;
@@ -154,8 +155,8 @@ public final class ScriptCall {
         }
         var arguments = new Arguments(name, command.getArgumentsList());
         if (name.equals("keys") || name.equals("scan")) {
-            var scan = new ScriptScan(
-                    keys, call.table().getSharded() ? this::isInDeclaredSlot : key -> true, checkLimits, maxBytes());
+            var scan = new KeyScan(
+                    keys, call.needsOneSlot() ? this::isInDeclaredSlot : key -> true, checkLimits, maxBytes());
             requireOneSlot(name, requireArity(arguments, name.equals("keys") ? 2 : -2));
             return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
         }
@@ -169,7 +170,7 @@ public final class ScriptCall {
         } else if (!isPermitted(definition)) {
             throw new RedisException(
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
-        } else if (call.table().getSharded()
+        } else if (call.needsOneSlot()
                 && !definition.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
             throw new RedisException("ERR Script attempted to access keys that do not hash to the same slot");
         } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
@@ -189,11 +190,11 @@ public final class ScriptCall {
     }
 
     /**
-     * Rejects a KEYS or SCAN whose pattern could match keys outside the slot of the declared keys. In a sharded table a
+     * Rejects a KEYS or SCAN whose pattern could match keys outside the slot of the declared keys. Where the keys {@linkplain Invocation#needsOneSlot need one slot}, a
      * script sees only that slot, so the result would be silently incomplete.
      */
     private void requireOneSlot(String name, Arguments scan) {
-        if (!call.table().getSharded()) {
+        if (!call.needsOneSlot()) {
             return;
         }
         var pattern = name.equals("keys")

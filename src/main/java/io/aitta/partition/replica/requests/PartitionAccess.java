@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.requests;
 
+import io.aitta.proto.record.v1.RedisRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -105,6 +106,14 @@ public interface PartitionAccess {
         public boolean isOwnConnection() {
             return this == KEEP_TRYING;
         }
+
+        /**
+         * Whether the call's writes take effect in their order even if they belong to several partitions. They then all
+         * go to the table's coordinator, if the table has one.
+         */
+        public boolean keepsOrderAcrossPartitions() {
+            return this == KEEP_TRYING;
+        }
     }
 
     sealed interface WriteReply {
@@ -191,15 +200,15 @@ public interface PartitionAccess {
      *
      * @param partition the partition that the caller expects to own the slots. If a split has moved the slots, the
      *     write is routed to their new owner
-     * @param slots the hash slots of the operation's keys; null if the operation is for {@code partition} itself,
+     * @param slots a range that contains the hash slots of the operation's declared keys; null if the operation is for {@code partition} itself,
      *     whichever slots that owns
-     * @param isDivisible whether each partition that owns some of the slots gets the operation. If false, the write is
-     *     rejected with CROSS_SLOT if its slots belong to several partitions
+     * @param isDivisible whether each partition that owns some of the slots gets the operation. If false, and the slots
+     *     belong to several partitions, the write goes to the table's coordinator. Without a coordinator, it is
+     *     rejected with CROSS_SLOT
      * @param operation a serialized {@code aitta.record.v1.Operation}; the caller has checked its size, and must not change it
      * @param connection identifies the client connection; any number will do. A write that waits for the disk holds up
      *     only the later writes with the same number
-     * @param hasScript whether the operation runs a script, which may take longer than its deadline:
-     *     see {@link io.aitta.kv.space.TimeLimit}
+     * @param scripts a hash of the scripts that the operation runs; 0 if it runs none
      */
     record Write(
             PartitionId partition,
@@ -207,23 +216,42 @@ public interface PartitionAccess {
             boolean isDivisible,
             byte[] operation,
             int connection,
-            boolean hasScript) {
+            int scripts) {
         /** A write that the node itself makes, not a client. Such writes have connection number 0. */
         public Write(PartitionId partition, @Nullable SlotRange slots, boolean isDivisible, byte[] operation) {
-            this(partition, slots, isDivisible, operation, 0, false);
+            this(partition, slots, isDivisible, operation, 0, 0);
         }
 
         public Write from(int otherConnection) {
-            return new Write(partition, slots, isDivisible, operation, otherConnection, hasScript);
+            return new Write(partition, slots, isDivisible, operation, otherConnection, scripts);
         }
 
-        public Write withScript() {
-            return new Write(partition, slots, isDivisible, operation, connection, true);
+        /** The same write, marked with the scripts that its request runs, if any. */
+        public Write withScriptsOf(RedisRequest request) {
+            int hash = 0;
+            for (var command : request.getCommandsList()) {
+                if (command.hasScript()) {
+                    hash = (31 * hash + command.getScript().getSha().hashCode()) | 1;
+                }
+            }
+            return hash == scripts ? this : new Write(partition, slots, isDivisible, operation, connection, hash);
         }
 
-        /** @param slot the hash slot of the operation's keys; negative if the keys are in several slots */
+        /**
+         * Whether the operation runs a script, which may use undeclared keys, and may take longer than its deadline: see
+         * {@link io.aitta.kv.space.TimeLimit}.
+         */
+        public boolean hasScript() {
+            return scripts != 0;
+        }
+
+        /** @param slot the hash slot of the operation's keys; negative if the keys may be in any slots */
         public static Write toKeys(PartitionId partition, int slot, byte[] operation) {
-            return new Write(partition, slot < 0 ? SlotRange.ALL : new SlotRange(slot, slot), false, operation);
+            return toKeys(partition, slot < 0 ? SlotRange.ALL : SlotRange.of(slot), operation);
+        }
+
+        public static Write toKeys(PartitionId partition, SlotRange slots, byte[] operation) {
+            return new Write(partition, slots, false, operation);
         }
 
         public static Write toAllKeys(PartitionId partition, SlotRange slots, byte[] operation) {

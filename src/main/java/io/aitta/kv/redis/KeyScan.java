@@ -1,13 +1,9 @@
-package io.aitta.kv.redis.scripts;
+package io.aitta.kv.redis;
 
+import io.aitta.common.SlotRange;
+import io.aitta.kv.space.WrongPartition;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
-import io.aitta.kv.redis.Arguments;
-import io.aitta.kv.redis.Glob;
-import io.aitta.kv.redis.Numbers;
-import io.aitta.kv.redis.RedisException;
-import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.ScanOptions;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.KeySpace;
@@ -17,18 +13,34 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * KEYS and SCAN in a script, over the keys that the script may access. A cursor is the number of the next bucket to
- * scan.
+ * KEYS, SCAN and DBSIZE as atomic operations: in a script, over the keys that the script may access, and at the
+ * coordinator, over all partitions. A cursor is the number of the next bucket to scan. Otherwise the Redis port serves
+ * these commands from snapshots, which delay no write.
  */
-record ScriptScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable checkLimits, int maxBytes) {
+public record KeyScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable checkLimits, int maxBytes) {
 
-    RedisReply all(Arguments call) {
+    public static void register(Registry registry) {
+        registry.add("keys", 2, DataCommand.Access.READ, Keys.TABLE, call -> keys ->
+                new KeyScan(keys, key -> true, keys::checkTime, call.maxBytes()).all(call));
+        registry.add("dbsize", 1, DataCommand.Access.READ, Keys.TABLE, call -> KeyScan::count);
+    }
+
+    private static RedisReply count(KeySpace keys) {
+        WrongPartition.check(SlotRange.ALL, keys.slots());
+        long[] count = {0};
+        for (int bucket = 0; bucket < KeyHash.BUCKETS; bucket++) {
+            keys.forEachKey(bucket, KeySpan.ALL, (key, value) -> count[0]++);
+        }
+        return Replies.integer(count[0]);
+    }
+
+    public RedisReply all(Arguments call) {
         var pattern = new Glob(call.bytes(1).toByteArray());
         return scan(0, new ScanOptions(Optional.of(pattern), Long.MAX_VALUE, Optional.empty(), false))
                 .getElements(1);
     }
 
-    RedisReply page(Arguments call) {
+    public RedisReply page(Arguments call) {
         long cursor = Numbers.read(call.bytes(1)).orElse(-1);
         if (cursor < 0 || cursor >= KeyHash.BUCKETS) {
             throw new RedisException("ERR invalid cursor");
@@ -39,11 +51,14 @@ record ScriptScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable ch
     private RedisReply scan(int cursor, ScanOptions options) {
         var span = KeySpan.ofPrefix(
                 ByteString.copyFrom(options.pattern().orElse(Glob.ALL).prefix()));
+        var slots = span.slots();
+        // Other partitions may have matching keys. The coordinator then runs the operation over all of them.
+        WrongPartition.check(slots, keys.slots());
         var found = new ArrayList<ByteString>();
         long[] examined = {0};
         long[] bytes = {0};
-        int bucket = Math.max(cursor, keys.slots().firstBucket());
-        for (; bucket <= keys.slots().lastBucket() && examined[0] < options.count(10); bucket++) {
+        int bucket = Math.max(cursor, slots.firstBucket());
+        for (; bucket <= slots.lastBucket() && examined[0] < options.count(10); bucket++) {
             keys.forEachKey(bucket, span, (key, value) -> {
                 checkLimits.run();
                 examined[0]++;
@@ -60,6 +75,6 @@ record ScriptScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable ch
                 }
             });
         }
-        return ScanOptions.reply(bucket > keys.slots().lastBucket() ? 0 : bucket, found);
+        return ScanOptions.reply(bucket > slots.lastBucket() ? 0 : bucket, found);
     }
 }

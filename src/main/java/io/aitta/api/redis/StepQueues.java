@@ -1,0 +1,110 @@
+package io.aitta.api.redis;
+
+import static java.util.Objects.requireNonNull;
+
+import io.aitta.common.PartitionId;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Decides which steps of one connection may run at the same time.
+ *
+ * <ul>
+ *   <li>A table that presents itself as a single Redis has one {@link PartitionQueue} for all its partitions, so commands
+ *       take effect in the order of the connection.
+ *   <li>A table that presents itself as a Redis Cluster has a queue for each partition, and the queues run concurrently.
+ *       A step for the coordinator shares keys with any of them. So it waits until they are empty, and later steps for
+ *       partitions wait for it.
+ * </ul>
+ *
+ * Confined to the connection's thread.
+ */
+final class StepQueues {
+    private final Map<PartitionId, PartitionQueue> queues = new HashMap<>();
+
+    /** The queues with steps that can start. */
+    private final Set<PartitionId> ready = new LinkedHashSet<>();
+
+    /** The steps that wait until all queues are empty, and the steps behind them. Invariant: empty if there is no queue. */
+    private final ArrayDeque<Step> held = new ArrayDeque<>();
+
+    /** Whether the current queues are those of coordinators. */
+    private boolean areOfCoordinators;
+
+    /** The id of a step's queue. */
+    static PartitionId queueOf(Step step) {
+        return step.table.isSplitSingleRedis() ? step.partition.coordinator() : step.partition;
+    }
+
+    /** @param isContinued whether this is a follow-up step, which runs before the steps of later commands */
+    void add(Step step, boolean isContinued) {
+        if (isContinued || held.isEmpty() && mayEnter(step)) {
+            enter(step, isContinued);
+        } else {
+            held.add(step);
+        }
+    }
+
+    private boolean mayEnter(Step step) {
+        return queues.isEmpty() || queueOf(step).isCoordinator() == areOfCoordinators;
+    }
+
+    private void enter(Step step, boolean isContinued) {
+        var id = queueOf(step);
+        if (queues.isEmpty()) {
+            areOfCoordinators = id.isCoordinator();
+        }
+        queues.computeIfAbsent(id, PartitionQueue::new).add(step, isContinued);
+        ready.add(id);
+    }
+
+    boolean isEmpty() {
+        return queues.isEmpty();
+    }
+
+    boolean hasReady() {
+        return !ready.isEmpty();
+    }
+
+    /** Returns the queues that may have steps to start, and forgets them. */
+    List<PartitionId> takeReady() {
+        var taken = List.copyOf(ready);
+        ready.clear();
+        return taken;
+    }
+
+    /** Takes back queues from {@link #takeReady} that were not served. */
+    void keepReady(List<PartitionId> ids) {
+        ready.addAll(ids);
+    }
+
+    /** See {@link PartitionQueue#next}. */
+    List<Step> next(PartitionId id) {
+        var queue = queues.get(id);
+        return queue == null ? List.of() : queue.next();
+    }
+
+    /** @param addFollowUps completes the group's commands, and may {@link #add} their follow-up steps */
+    void groupIsDone(PartitionId id, List<Step> group, Runnable addFollowUps) {
+        var queue = requireNonNull(queues.get(id));
+        queue.groupIsDone(group);
+        addFollowUps.run();
+        if (!queue.isIdle()) {
+            ready.add(id);
+            return;
+        }
+        queues.remove(id);
+        while (!held.isEmpty() && mayEnter(held.peek())) {
+            enter(held.poll(), false);
+        }
+    }
+
+    void clear() {
+        queues.clear();
+        held.clear();
+    }
+}

@@ -28,7 +28,7 @@ record RedisOperation(int connection, List<String> words, List<List<String>> que
         implements Operation {
     static final int ANY_NUMBER = -1;
     static final int CONNECTIONS = 5;
-    static final List<String> KEYS = List.of("{t}string1", "{t}string2", "{t}list1", "{t}list2", "{t}jobs");
+    static final List<String> KEYS = List.of("string1", "string2", "list1", "list2", "jobs");
 
     static final String MOVE_TO_JOBS = "local job = redis.call('lpop', KEYS[1])"
             + " if job then redis.call('zadd', KEYS[2], job, job) end return job";

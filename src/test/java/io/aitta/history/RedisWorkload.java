@@ -62,12 +62,12 @@ public final class RedisWorkload implements AutoCloseable {
 
     /** The textbook pop of a sorted set. */
     private void takeJob(int connection) {
-        call(connection, List.of("WATCH", "{t}jobs"));
-        var jobs = (List<?>) call(connection, List.of("ZRANGE", "{t}jobs", "0", "-1"));
+        call(connection, List.of("WATCH", "jobs"));
+        var jobs = (List<?>) call(connection, List.of("ZRANGE", "jobs", "0", "-1"));
         if (jobs.isEmpty()) {
             call(connection, List.of("UNWATCH"));
         } else {
-            execute(connection, List.of(List.of("ZREM", "{t}jobs", (String) jobs.get(0))));
+            execute(connection, List.of(List.of("ZREM", "jobs", (String) jobs.get(0))));
         }
     }
 
@@ -85,33 +85,33 @@ public final class RedisWorkload implements AutoCloseable {
         int one = 1 + random.nextInt(2);
         int other = 3 - one;
         String value = Integer.toString(values.incrementAndGet());
-        String type = random.nextBoolean() ? "{t}string" : "{t}list";
+        String type = random.nextBoolean() ? "string" : "list";
         return switch (random.nextInt(13)) {
-            case 0 -> List.of("GET", "{t}string" + one);
-            case 1 -> List.of("LRANGE", "{t}list" + one, "0", "-1");
-            case 2 -> List.of("SET", "{t}string" + one, value);
-            case 3, 4 -> List.of("RPUSH", "{t}list" + one, value);
-            case 5 -> List.of("ZADD", "{t}jobs", value, value);
+            case 0 -> List.of("GET", "string" + one);
+            case 1 -> List.of("LRANGE", "list" + one, "0", "-1");
+            case 2 -> List.of("SET", "string" + one, value);
+            case 3, 4 -> List.of("RPUSH", "list" + one, value);
+            case 5 -> List.of("ZADD", "jobs", value, value);
             case 6, 7 -> List.of("DEL", any(random));
             case 8 -> List.of("PEXPIREAT", any(random), "1");
             case 9 -> List.of("RENAME", type + one, type + other);
-            case 10 -> List.of("LPOP", "{t}list" + one);
-            case 11 -> List.of("EVAL", RedisOperation.MOVE_TO_JOBS, "2", "{t}list" + one, "{t}jobs");
-            default -> List.of("EVAL", RedisOperation.SET_AND_DELETE, "1", "{t}string" + one);
+            case 10 -> List.of("LPOP", "list" + one);
+            case 11 -> List.of("EVAL", RedisOperation.MOVE_TO_JOBS, "2", "list" + one, "jobs");
+            default -> List.of("EVAL", RedisOperation.SET_AND_DELETE, "1", "string" + one);
         };
     }
 
     private static List<String> blocking(Random random) {
         int one = 1 + random.nextInt(2);
         return switch (random.nextInt(3)) {
-            case 0 -> List.of("BLPOP", "{t}list" + one, "{t}list" + (3 - one), BLOCK_SECONDS);
-            case 1 -> List.of("BLMOVE", "{t}list" + one, "{t}list" + (3 - one), "LEFT", "RIGHT", BLOCK_SECONDS);
-            default -> List.of("BZPOPMIN", "{t}jobs", BLOCK_SECONDS);
+            case 0 -> List.of("BLPOP", "list" + one, "list" + (3 - one), BLOCK_SECONDS);
+            case 1 -> List.of("BLMOVE", "list" + one, "list" + (3 - one), "LEFT", "RIGHT", BLOCK_SECONDS);
+            default -> List.of("BZPOPMIN", "jobs", BLOCK_SECONDS);
         };
     }
 
     private static List<String> timeAndGet(Random random) {
-        return List.of("EVAL", RedisOperation.TIME_AND_GET, "1", "{t}string" + (1 + random.nextInt(2)));
+        return List.of("EVAL", RedisOperation.TIME_AND_GET, "1", "string" + (1 + random.nextInt(2)));
     }
 
     private static String any(Random random) {

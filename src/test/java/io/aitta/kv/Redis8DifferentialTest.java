@@ -2,6 +2,10 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.function.Function;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import io.aitta.testkit.AittaExtension;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis.Current;
@@ -18,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Sends the commands that are newer than Redis 7.4 to a partition and to Redis 8 or Valkey, and compares the replies. In the
+ * Sends the commands that are newer than Redis 7.4 to a partition, to a table of eight partitions and to Redis 8 or Valkey, and compares the replies. In the
  * templates, {@code <a|b>} is one of the choices, and {@code #} is a digit.
  */
 @Tag("slow")
@@ -41,6 +45,11 @@ class Redis8DifferentialTest {
             <mget k1 k2 k3|pexpiretime k<1|2|3>|del k<1|2|3>>
             """
                     .formatted(EXPIRY.formatted("keepttl"), EXPIRY.formatted("persist"), EXPIRY.formatted("keepttl"));
+
+    private static final int COMMANDS_OF_NODE = Integer.getInteger("aitta.redis.node-commands", 100);
+
+    @RegisterExtension
+    static final AittaExtension node = AittaExtension.inProcess().shared();
 
     @TempDir
     private Path directory;
@@ -187,26 +196,33 @@ class Redis8DifferentialTest {
         var templates = grammar.lines().toList();
         try (var server = kind.start(directory)) {
             Seeds.each(SEEDS, seed -> {
-                var random = new Random(seed);
                 var aitta = new MemoryRedis();
                 aitta.nowMillis = System.currentTimeMillis();
                 server.client().call("flushall");
-                var lines = new ArrayList<>(setUp.isEmpty() ? List.of() : List.of(setUp.split(";")));
-                random.ints(COMMANDS, 0, templates.size())
-                        .boxed()
-                        .toList()
-                        .forEach(at -> lines.add(expand(templates.get(at), random)));
-                compare(lines, aitta, server.client());
+                compare(lines(setUp, templates, seed, COMMANDS), aitta::call, server.client());
                 assertThat(aitta.state.values().keySet())
                         .containsAll(aitta.state.fields().keySet());
             });
+            try (var split = SplitRedis.connect(node, SplitRedis.create(node))) {
+                Seeds.each(1, seed -> {
+                    server.client().call("flushall");
+                    compare(lines(setUp, templates, seed, COMMANDS_OF_NODE), line -> split.call(line.split(" ")), server.client());
+                });
+            }
         }
     }
 
-    private static void compare(List<String> lines, MemoryRedis aitta, RespClient redis) {
+    private static List<String> lines(String setUp, List<String> templates, long seed, int count) {
+        var random = new Random(seed);
+        var lines = new ArrayList<>(setUp.isEmpty() ? List.of() : List.of(setUp.split(";")));
+        random.ints(count, 0, templates.size()).boxed().toList().forEach(at -> lines.add(expand(templates.get(at), random)));
+        return lines;
+    }
+
+    private static void compare(List<String> lines, Function<String, Object> aitta, RespClient redis) {
         for (int i = 0; i < lines.size(); i++) {
             String line = lines.get(i);
-            assertThat(normalized(line, aitta.call(line)))
+            assertThat(normalized(line, aitta.apply(line)))
                     .as("the last of %s", lines.subList(Math.max(0, i - 12), i + 1))
                     .isEqualTo(normalized(line, redis.call(line.split(" "))));
         }

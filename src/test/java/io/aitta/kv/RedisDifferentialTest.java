@@ -2,6 +2,9 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.extension.RegisterExtension;
+import io.aitta.testkit.AittaExtension;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
@@ -22,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Sends the same random commands to a partition and to a real Redis, 7.0 or newer, and compares the replies. In the
- * templates, {@code <a|b>} is one of the choices, and {@link #word} explains those like {@code $k}.
+ * Sends the same random commands to a partition and to a real Redis, 7.0 or newer, and compares the replies. Then it does
+ * the same with a node whose table has eight partitions, and the keys in different ones. In the templates, {@code <a|b>} is one of the choices, and {@link #word} explains those like {@code $k}.
  */
 @Tag("slow")
 class RedisDifferentialTest {
@@ -32,6 +35,12 @@ class RedisDifferentialTest {
     private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>");
     private static final Pattern VARIABLE = Pattern.compile("\\$([a-zA-Z])");
     private static final Set<String> UNORDERED = Set.of("smembers", "sinter", "sunion", "sdiff");
+
+    private static final int SEEDS_OF_NODE = Tier.seeds("aitta.redis.node-seeds", 1, 1, 3);
+    private static final int COMMANDS_OF_NODE = Integer.getInteger("aitta.redis.node-commands", 100);
+
+    @RegisterExtension
+    static final AittaExtension node = AittaExtension.inProcess().shared();
 
     private static RealRedis server;
     private static RespClient redis;
@@ -246,6 +255,24 @@ class RedisDifferentialTest {
 
     private void compare(String grammar) {
         compare(grammar, List.of(4, 30, 500), SEEDS);
+        compareWithEightPartitions(grammar.lines().toList());
+    }
+
+    private void compareWithEightPartitions(List<String> templates) {
+        try (var aitta = SplitRedis.connect(node, SplitRedis.create(node))) {
+            Seeds.each(SEEDS_OF_NODE, seed -> {
+                random = new Random(seed);
+                scale = List.of(4, 30, 500).get((int) (seed % 3));
+                assertThat(aitta.call("flushdb")).isEqualTo(redis.call("flushdb"));
+                for (int i = 0; i < COMMANDS_OF_NODE; i++) {
+                    String line = expand(templates.get(random.nextInt(templates.size())));
+                    assertThat(normalized(line, aitta.call(line.split(" "))))
+                            .as("eight partitions, seed %d, command %d: %s", seed, i, line)
+                            .isEqualTo(normalized(line, redis.call(line.split(" "))));
+                }
+                assertThat(aitta.call("dbsize")).isEqualTo(redis.call("dbsize"));
+            });
+        }
     }
 
     /** For large collections, which get fewer seeds. */

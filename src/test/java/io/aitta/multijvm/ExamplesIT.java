@@ -4,6 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.abort;
 
+import com.google.common.collect.ImmutableMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import io.aitta.Await;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.common.NewTables;
@@ -39,6 +44,9 @@ class ExamplesIT {
             "ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|ERR_SOCKET_TIMEOUT"
                     + "|Failed to establish a new connection|ConnectTimeoutError|Read timed out|ProxyError");
     private static final int PARTITIONS = 8;
+
+    /** The interpreter that sees Debian's python3-celery. */
+    private static final String DEBIAN_PYTHON = "/usr/bin/python3";
 
     @TempDir
     static Path dir;
@@ -80,12 +88,68 @@ class ExamplesIT {
 
     @Test
     void redisLibrariesWorkThroughDifferentNodes() throws IOException {
+        runRedisLibraries(stage.shared(Cluster.Plan.of(3)));
+    }
+
+    /**
+     * Each program gets the Redis addresses of two nodes, for its producer and its workers. It produces numbered jobs until
+     * its standard input ends, prints "ran NUMBER" for each run of a job, and finally "accepted COUNT".
+     */
+    @Test
+    void jobQueuesWithoutHashTagsRunEachJobOnceWhileTheirDatabaseIsSplit() throws IOException {
+        needs("ruby", "-e", "require 'sidekiq'");
+        needs(DEBIAN_PYTHON, "-c", "import celery, redis");
+        var modules = installedByNpm(Path.of("examples", "bullmq")).resolve("node_modules");
+        var cluster = stage.cluster(Cluster.Plan.of(3));
+        var environment = Map.of("NODE_PATH", modules.toString());
+        try (var bullMq = jobQueue(cluster, "node", "bullmq.cjs", environment);
+                var sidekiq = jobQueue(cluster, "ruby", "sidekiq_jobs.rb", environment);
+                var celery = jobQueue(cluster, DEBIAN_PYTHON, "celery_jobs.py", environment)) {
+            var programs = ImmutableMap.of("BullMQ", bullMq, "Sidekiq", sidekiq, "Celery", celery);
+            programs.forEach(this::awaitMoreJobs);
+            SplitRedis.split(cluster.client(Duration.ofSeconds(30)), "default");
+            programs.forEach(this::awaitMoreJobs);
+            programs.values().forEach(program -> program.feed(""));
+            programs.forEach((name, program) -> assertEachJobRanOnce(name, program.result()));
+        }
+        runRedisLibraries(cluster);
+    }
+
+    private static Program jobQueue(Cluster cluster, String language, String file, Map<String, String> environment) {
+        var command = new ArrayList<>(List.of(language, Path.of("src", "test", "resources", "job-queues", file).toString()));
+        Stream.of(cluster.node(1), cluster.node(2)).forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+        return Program.of(dir, command, environment);
+    }
+
+    private void awaitMoreJobs(String name, Program program) {
+        long target = jobsThatRan(program.output()).count() + 100;
+        Await.until(
+                () -> name + " runs more jobs: " + program.errors(),
+                Duration.ofMinutes(2),
+                () -> !program.isAlive() || jobsThatRan(program.output()).count() >= target);
+        assertThat(program.isAlive()).as(program.errors()).isTrue();
+        stage.say("%s has run %d jobs", name, target);
+    }
+
+    private static Stream<String> jobsThatRan(String output) {
+        return output.lines().filter(line -> line.startsWith("ran "));
+    }
+
+    private void assertEachJobRanOnce(String name, Program.Result result) {
+        assertThat(result.status()).as(result.err()).isZero();
+        assertThat(result.err()).as(name).doesNotContainIgnoringCase("error");
+        int accepted = Integer.parseInt(result.lastLine().substring("accepted ".length()));
+        assertThat(jobsThatRan(result.out()))
+                .as(name)
+                .containsExactlyInAnyOrderElementsOf(IntStream.range(0, accepted).mapToObj(job -> "ran " + job).toList());
+        stage.say("%s has run each of %d jobs once", name, accepted);
+    }
+
+    private static void runRedisLibraries(Cluster cluster) throws IOException {
         var clients = installedByNpm(Path.of("src", "test", "resources", "redis-client"));
         var command =
                 new ArrayList<>(List.of("node", clients.resolve("libraries.js").toString()));
-        stage.shared(Cluster.Plan.of(3))
-                .nodes()
-                .forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+        cluster.nodes().forEach(node -> command.add(node.address + ":" + node.ports().redis()));
 
         assertPrinted(run(command.toArray(String[]::new)), List.of("redlock", "rate-limiter-flexible", "bee-queue"));
     }

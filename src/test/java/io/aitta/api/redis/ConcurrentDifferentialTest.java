@@ -29,6 +29,15 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
         }
     }
 
+    @Test
+    @Tag("slow")
+    void aSingleRedisCouldHaveProducedTheHistoryOfEightPartitions() {
+        table = SplitRedis.create(aitta);
+        try (var workload = new RedisWorkload(number -> connect())) {
+            runAndCheck(workload, CALLS / 1_000);
+        }
+    }
+
     /** Redis 7.0 does not satisfy the model: its blocked clients pop the key that a transaction has filled first. */
     @Test
     @Tag("slow")
@@ -56,12 +65,12 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
         try (var observer = connect.get();
                 var workload = new RedisWorkload(number -> connect.get())) {
             var popped = CompletableFuture.supplyAsync(
-                    () -> workload.call(0, List.of("BLPOP", "{t}list1", "{t}list2", "0")));
+                    () -> workload.call(0, List.of("BLPOP", "list1", "list2", "0")));
             Eventually.holds(() ->
                     assertThat(observer.call("INFO", "clients")).asString().contains("blocked_clients:1"));
-            workload.execute(1, List.of(List.of("RPUSH", "{t}list2", "2"), List.of("RPUSH", "{t}list1", "1")));
+            workload.execute(1, List.of(List.of("RPUSH", "list2", "2"), List.of("RPUSH", "list1", "1")));
 
-            assertThat(popped.join()).isEqualTo(List.of("{t}list1", "1"));
+            assertThat(popped.join()).isEqualTo(List.of("list1", "1"));
             assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
         }
     }
@@ -89,13 +98,13 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
                 return open.partitions.write(
                         partition, lax.build().toByteArray(), Acknowledgement.QUORUM, Long.MAX_VALUE);
             };
-            workload.call(0, List.of("WATCH", "{t}jobs"));
-            workload.call(1, List.of("ZADD", "{t}jobs", "7", "7"));
-            workload.call(0, List.of("ZRANGE", "{t}jobs", "0", "-1"));
-            workload.call(1, List.of("ZREM", "{t}jobs", "7"));
+            workload.call(0, List.of("WATCH", "jobs"));
+            workload.call(1, List.of("ZADD", "jobs", "7", "7"));
+            workload.call(0, List.of("ZRANGE", "jobs", "0", "-1"));
+            workload.call(1, List.of("ZREM", "jobs", "7"));
             assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
 
-            workload.execute(0, List.of(List.of("ZREM", "{t}jobs", "7")));
+            workload.execute(0, List.of(List.of("ZREM", "jobs", "7")));
 
             assertThat(workload.check())
                     .isInstanceOfSatisfying(
@@ -107,9 +116,9 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
     @Test
     void theCheckerCountsAnAbortThatNoRecordedWriteExplains() {
         try (var workload = new RedisWorkload(number -> connect())) {
-            workload.call(0, List.of("WATCH", "{t}string1"));
-            expect(send(client, "SET {t}string1 1", "DEL {t}string1"), "OK", "1");
-            workload.execute(0, List.of(List.of("GET", "{t}string1")));
+            workload.call(0, List.of("WATCH", "string1"));
+            expect(send(client, "SET string1 1", "DEL string1"), "OK", "1");
+            workload.execute(0, List.of(List.of("GET", "string1")));
 
             assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
             assertThat(workload.needlessAborts(5)).isEqualTo(1);

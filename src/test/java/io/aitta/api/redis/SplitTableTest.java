@@ -1,0 +1,136 @@
+package io.aitta.api.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A table of eight partitions behaves as a single Redis. The keys a, b, c and d are in four different partitions. */
+class SplitTableTest extends RedisNodeFixture {
+    private static final String MOVE_UNDECLARED =
+            "local n = redis.call('incr', KEYS[1]) redis.call('set', ARGV[1], n) return n";
+
+    private RespClient connectToSplitTable() {
+        table = SplitRedis.create(aitta);
+        return connect();
+    }
+
+    @Test
+    void commandsAndTransactionsUseKeysOfSeveralPartitions() {
+        var redis = connectToSplitTable();
+        send(redis, "MSET a 1 b 2 c 3", "MGET a b d c", "EXISTS a b d", "RENAME a d", "MSETNX a 0 b 0", "DEL a b c");
+        expect(redis, "OK", "[1, 2, null, 3]", "2", "OK", "0", "2");
+        send(redis, "MULTI", "INCR a", "INCR d", "MGET a d", "EXEC", "DBSIZE", "KEYS d*");
+        expect(redis, "OK", "QUEUED", "QUEUED", "QUEUED", "[1, 2, [1, 2]]", "2", "[d]");
+        send(redis, "RPUSH list a d", "SORT_RO list BY * DESC GET *", "MULTI", "FLUSHDB", "SET b 1", "EXEC", "KEYS *");
+        expect(redis, "2", "[2, 1]", "OK", "QUEUED", "QUEUED", "[OK, OK]", "[b]");
+    }
+
+    @Test
+    void aWatchedKeyOfAnotherPartitionAbortsATransaction() {
+        var redis = connectToSplitTable();
+        expect(send(redis, "WATCH a", "MULTI", "SET b 1", "EXEC", "WATCH a"), "OK", "OK", "QUEUED", "[OK]", "OK");
+        expect(send(connect(), "SET a 1", "DEL a"), "OK", "1");
+        expect(send(redis, "MULTI", "SET b 2", "EXEC", "GET b"), "OK", "QUEUED", "null", "1");
+    }
+
+    @Test
+    void scriptsUseUndeclaredKeysAndKeepTheirPlaceInAPipeline() {
+        var redis = connectToSplitTable();
+        for (int round = 0; round < 2; round++) {
+            // The first call leaves its partition. The node then remembers the script.
+            redis.write("DEL a\r\n");
+            expect(redis, "" + round);
+            send(redis, "EVAL \"" + MOVE_UNDECLARED + "\" 1 a b", "INCRBY a 10", "GET b");
+            expect(redis, "1", "11", "1");
+        }
+        assertThat(redis.call("EVAL", "return redis.call('del', unpack(redis.call('keys', '*')))", "0"))
+                .hasToString("2");
+    }
+
+    @Test
+    void inClusterModeACommandForSeveralPartitionsKeepsItsPlaceInAPipeline() {
+        table = aitta.createTable(SplitRedis.PARTITIONS).name();
+        var redis = send(connect(), "SET a 1", "SET b 2", "MGET a b", "MSET a 3 b 4", "INCR b", "GET a", "DEL a b", "GET b");
+        expect(redis, "OK", "OK", "[1, 2]", "OK", "5", "3", "2", "null");
+    }
+
+    @Test
+    void aClientWithACacheGetsTheInvalidationOfItsOwnWriteBeforeTheReply() {
+        var redis = connectToSplitTable();
+        redis.call("HELLO", "3");
+        assertThat(redis.call("CLIENT", "TRACKING", "ON")).isEqualTo("OK");
+        for (int round = 0; round < 5; round++) {
+            redis.call("GET", "b");
+            assertThat(redis.call("MSET", "a", "1", "b", "" + round)).hasToString("[invalidate, [b]]");
+            expect(redis, "OK");
+        }
+    }
+
+    /** A writer counts in a, b, c and d, in that order. So a reader must never see a key ahead of an earlier one. */
+    @Test
+    @Tag("slow")
+    void pipelinesKeepTheirOrderWhileTheTableIsSplit() {
+        table = "split-under-load";
+        var admin = aitta.client().admin();
+        admin.createTable(CreateTableRequest.newBuilder().setName(table).setSinglePartition(true).build());
+        var continues = new AtomicBoolean(true);
+        try {
+            var writer = connect();
+            var reader = connect();
+            writer.call("MSET", "a", "0", "b", "0", "c", "0", "d", "0");
+            var loads = List.of(
+                    repeat(continues, round -> count(writer, round)), repeat(continues, round -> check(reader, round)));
+            SplitRedis.split(aitta.client(), table);
+            continues.set(false);
+            loads.forEach(CompletableFuture::join);
+
+            assertThat(writer.call("INFO")).asString().contains("cluster_enabled:0", "redis_mode:standalone");
+            assertThat((List<?>) ((List<?>) writer.call("SCAN", "0", "COUNT", "100")).get(1)).hasSize(4);
+        } finally {
+            continues.set(false);
+            admin.dropTable(DropTableRequest.newBuilder().setName(table).build());
+        }
+    }
+
+    /** Runs rounds until told to stop, and then a hundred more. */
+    private static CompletableFuture<Void> repeat(AtomicBoolean continues, IntConsumer action) {
+        return CompletableFuture.runAsync(
+                () -> {
+                    for (int round = 1, left = 100; left > 0; round++, left -= continues.get() ? 0 : 1) {
+                        action.accept(round);
+                    }
+                },
+                task -> new Thread(task, "split-table-load").start());
+    }
+
+    /** Long runs of writes go to the coordinator, and short ones to one partition after the other. */
+    private static void count(RespClient writer, int round) {
+        if (round % 2 == 0) {
+            send(writer, "INCR a", "INCR b", "INCR c", "INCR d");
+        } else {
+            send(writer, "INCR a", "INCR b", "GET a", "EVAL \"" + MOVE_UNDECLARED + "\" 1 c d");
+        }
+        IntStream.range(0, 4).forEach(reply -> expect(writer, "" + round));
+    }
+
+    private static void check(RespClient reader, int round) {
+        var seen = new ArrayList<Long>();
+        if (round % 2 == 0) {
+            ((List<?>) reader.call("MGET", "d", "c", "b", "a")).forEach(value -> seen.add(Long.valueOf((String) value)));
+            assertThat(seen.get(3) - seen.get(0)).as("one state: %s", seen).isLessThanOrEqualTo(1);
+        } else {
+            send(reader, "GET d", "GET c", "GET b", "GET a");
+            IntStream.range(0, 4).forEach(reply -> seen.add(Long.valueOf((String) reader.reply())));
+        }
+        assertThat(seen).isSorted();
+    }
+}

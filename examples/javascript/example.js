@@ -44,7 +44,7 @@ try {
   console.log(`rejected: ${error.reason} (${error.details})`);
 }
 
-// Keys with one {tag} share a slot, so they change together: all of it, or nothing.
+// Any keys change together: all of it, or nothing. Keys with one {tag} share a partition, which is fastest.
 const [alice, bob] = [bytes('{bank}:alice'), bytes('{bank}:bob')];
 const entries = [{ key: alice, value: bytes('100') }, { key: bob, value: bytes('0') }];
 await table.write(alice, 'MultiSet', { entries });

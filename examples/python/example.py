@@ -46,7 +46,7 @@ def tour(endpoint):
             raise
         print(f"rejected: {reason} ({error.details()})")
 
-    # Keys with one {tag} share a slot, so they change together: all of it, or nothing.
+    # Any keys change together: all of it, or nothing. Keys with one {tag} share a partition, which is fastest.
     alice, bob = b"{bank}:alice", b"{bank}:bob"
     entries = [kv_pb2.KeyValue(key=alice, value=b"100"), kv_pb2.KeyValue(key=bob, value=b"0")]
     table.write(alice, "MultiSet", kv_pb2.MultiSetRequest(entries=entries))

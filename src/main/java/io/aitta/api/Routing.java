@@ -1,9 +1,9 @@
 package io.aitta.api;
 
-import io.aitta.common.Invariant;
-import io.aitta.common.SlotRange;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -136,9 +136,13 @@ public final class Routing {
                 Function<Target, CompletionStage<GetReply>> attempt,
                 BiFunction<ResponseHeader, GetReply.Found, R> toResponse,
                 long deadlineNanos) {
-            return read(attempt, toResponse, coordinator -> {
-                throw Invariant.broken("one slot belongs to several partitions");
-            }, deadlineNanos);
+            return read(
+                    attempt,
+                    toResponse,
+                    coordinator -> {
+                        throw Invariant.broken("one slot belongs to several partitions");
+                    },
+                    deadlineNanos);
         }
 
         /**

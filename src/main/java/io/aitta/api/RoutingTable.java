@@ -2,10 +2,9 @@ package io.aitta.api;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.proto.record.v1.Outcome;
 import com.google.common.collect.Lists;
-import io.aitta.common.Feature;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
@@ -13,6 +12,7 @@ import io.aitta.common.Zones;
 import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;

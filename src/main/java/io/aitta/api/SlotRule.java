@@ -1,13 +1,13 @@
 package io.aitta.api;
 
-import io.aitta.proto.record.v1.RedisCommand;
-import io.aitta.kv.DataCommands;
-import io.aitta.common.SlotRange;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.DataCommands;
+import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -297,7 +297,7 @@ public final class AittaTable {
 
     /**
      * Evaluates the conditions and executes one of two operation lists, atomically and in isolation from other calls.
-     * Rejected with CROSS_SLOT if the table is sharded and the keys have different slots.
+     * The keys may be in any partitions.
      */
     public AittaFuture<TransactionResult> transaction(Transaction transaction) {
         var request = transaction.request();
@@ -313,8 +313,8 @@ public final class AittaTable {
     /**
      * Runs a Redis data command, such as HGETALL, XADD or EVAL. A write is applied exactly once, and is never
      * {@link Acknowledgement#FAST}. A read uses this view's consistency, and its reply is limited to
-     * {@code aitta.limits.request-bytes}. A blocking command, such as BLPOP, tries once and does not wait. In a sharded
-     * table, all keys must be in the same slot.
+     * {@code aitta.limits.request-bytes}. A blocking command, such as BLPOP, tries once and does not wait. A read with keys of
+     * several partitions is always strong.
      *
      * <pre>{@code
      * table.execute("RPUSH", "jobs", "a", "b").await();

@@ -57,7 +57,7 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Begins a transaction that succeeds only if nobody else has acquired the lock. In a sharded table, its keys need
+     * Begins a transaction that succeeds only if nobody else has acquired the lock. It is fastest if its keys have
      * the same hash tag as the lock's name.
      */
     public Transaction.Builder ifHeld() {

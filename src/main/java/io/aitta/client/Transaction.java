@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Conditions and two lists of operations. If all conditions hold, the first list is executed, otherwise the second,
- * atomically and in isolation from other writes. In a sharded table all keys must be in the same slot. Keys with the
- * same hash tag are, such as {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
+ * atomically and in isolation from other writes. The keys may be in any partitions, but one partition is faster. Keys with the
+ * same hash tag share a partition, such as {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
  *
  * <pre>{@code
  * Transaction buy = Transaction.builder()

@@ -36,7 +36,7 @@
  * }
  * }</pre>
  *
- * <p>Keys with the same hash tag, the text in braces, have one slot. One transaction can change them together:
+ * <p>A transaction changes any keys together. It is fastest if they have the same hash tag, the text in braces:
  *
  * <pre>{@code
  * TransactionResult moved = table.transaction(Transaction.builder()

@@ -3,7 +3,6 @@ package io.aitta.kv;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
-import io.aitta.kv.redis.KeyScan;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.kv.redis.Arguments;
@@ -12,6 +11,7 @@ import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DumpCommands;
 import io.aitta.kv.redis.FollowCommand;
 import io.aitta.kv.redis.KeyCommands;
+import io.aitta.kv.redis.KeyScan;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.Publications;
 import io.aitta.kv.redis.RedisException;

@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
-import io.aitta.common.KeyHash;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
+import io.aitta.common.KeyHash;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;

@@ -1,7 +1,5 @@
 package io.aitta.kv;
 
-import java.util.HashSet;
-import java.util.Set;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
@@ -16,9 +14,11 @@ import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Evaluates the requests of one entry, exactly once and in order. A retry gets the outcomes of its first attempt, from
@@ -232,7 +232,8 @@ final class RequestEvaluator {
         if (connection == 0 || operation.hasWait() || operation.hasCancel() || operation.hasPutBack()) {
             return add(operation, Deferral.mayDefer(tag));
         }
-        // A misrouted operation that can have several keys may run later at the coordinator. The following operations of
+        // A misrouted operation that can have several keys may run later at the coordinator. The following operations
+        // of
         // its connection must not overtake it, so they count as misrouted too.
         if (!misroutedConnections.isEmpty() && misroutedConnections.contains(connection)) {
             return answerMisrouted();

@@ -68,6 +68,7 @@ public final class FakeTopology implements TopologySource {
                 .addTables(Table.newBuilder()
                         .setName(table)
                         .setPartitions(partitions)
+                        .setSharded(partitions > 1)
                         .setReplicas(2)
                         .setCreatedEpoch(1)
                         .setOptions(options));

@@ -2,23 +2,23 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.function.Function;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import io.aitta.testkit.AittaExtension;
-import io.aitta.api.redis.SplitRedis;
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
+import io.aitta.api.redis.SplitRedis;
+import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -206,7 +206,10 @@ class Redis8DifferentialTest {
             try (var split = SplitRedis.connect(node, SplitRedis.create(node))) {
                 Seeds.each(1, seed -> {
                     server.client().call("flushall");
-                    compare(lines(setUp, templates, seed, COMMANDS_OF_NODE), line -> split.call(line.split(" ")), server.client());
+                    compare(
+                            lines(setUp, templates, seed, COMMANDS_OF_NODE),
+                            line -> split.call(line.split(" ")),
+                            server.client());
                 });
             }
         }
@@ -215,7 +218,10 @@ class Redis8DifferentialTest {
     private static List<String> lines(String setUp, List<String> templates, long seed, int count) {
         var random = new Random(seed);
         var lines = new ArrayList<>(setUp.isEmpty() ? List.of() : List.of(setUp.split(";")));
-        random.ints(count, 0, templates.size()).boxed().toList().forEach(at -> lines.add(expand(templates.get(at), random)));
+        random.ints(count, 0, templates.size())
+                .boxed()
+                .toList()
+                .forEach(at -> lines.add(expand(templates.get(at), random)));
         return lines;
     }
 

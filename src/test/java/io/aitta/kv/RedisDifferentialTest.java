@@ -2,16 +2,15 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.extension.RegisterExtension;
-import io.aitta.testkit.AittaExtension;
-import io.aitta.api.redis.SplitRedis;
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.RankTreeTest;
+import io.aitta.testkit.AittaExtension;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -22,6 +21,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**

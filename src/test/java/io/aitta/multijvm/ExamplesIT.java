@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import com.google.common.collect.ImmutableMap;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import io.aitta.Await;
-import io.aitta.api.redis.SplitRedis;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.common.NewTables;
 import io.aitta.config.Directories;
 import java.io.IOException;
@@ -22,6 +20,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -116,8 +116,11 @@ class ExamplesIT {
     }
 
     private static Program jobQueue(Cluster cluster, String language, String file, Map<String, String> environment) {
-        var command = new ArrayList<>(List.of(language, Path.of("src", "test", "resources", "job-queues", file).toString()));
-        Stream.of(cluster.node(1), cluster.node(2)).forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+        var command = new ArrayList<>(List.of(
+                language,
+                Path.of("src", "test", "resources", "job-queues", file).toString()));
+        Stream.of(cluster.node(1), cluster.node(2))
+                .forEach(node -> command.add(node.address + ":" + node.ports().redis()));
         return Program.of(dir, command, environment);
     }
 
@@ -141,7 +144,9 @@ class ExamplesIT {
         int accepted = Integer.parseInt(result.lastLine().substring("accepted ".length()));
         assertThat(jobsThatRan(result.out()))
                 .as(name)
-                .containsExactlyInAnyOrderElementsOf(IntStream.range(0, accepted).mapToObj(job -> "ran " + job).toList());
+                .containsExactlyInAnyOrderElementsOf(IntStream.range(0, accepted)
+                        .mapToObj(job -> "ran " + job)
+                        .toList());
         stage.say("%s has run each of %d jobs once", name, accepted);
     }
 
@@ -149,7 +154,8 @@ class ExamplesIT {
         var clients = installedByNpm(Path.of("src", "test", "resources", "redis-client"));
         var command =
                 new ArrayList<>(List.of("node", clients.resolve("libraries.js").toString()));
-        cluster.nodes().forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+        cluster.nodes()
+                .forEach(node -> command.add(node.address + ":" + node.ports().redis()));
 
         assertPrinted(run(command.toArray(String[]::new)), List.of("redlock", "rate-limiter-flexible", "bee-queue"));
     }

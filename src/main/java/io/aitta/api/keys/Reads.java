@@ -1,6 +1,5 @@
 package io.aitta.api.keys;
 
-import io.aitta.common.SlotRange;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
@@ -8,7 +7,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.types.Value;
 import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExistsResponse;

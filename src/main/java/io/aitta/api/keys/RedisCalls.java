@@ -170,7 +170,8 @@ public record RedisCalls(
     }
 
     /** A read of several partitions is a write without changes at the coordinator, and is therefore always strong. */
-    private CompletionStage<ExecuteResponse> read(Target target, RedisRequest redis, ReadFreshness freshness, Call call) {
+    private CompletionStage<ExecuteResponse> read(
+            Target target, RedisRequest redis, ReadFreshness freshness, Call call) {
         var get = GetOperation.newBuilder()
                 .setRedis(redis)
                 .setMaxReplyBytes(checks.limits().requestBytes())
@@ -178,7 +179,8 @@ public record RedisCalls(
         return target.read(
                 at -> partitions.get(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),
                 (header, found) -> response(header, found.outcomes().get(0)),
-                at -> write(at, at.write(Operations.encode(Operation.newBuilder().setRedis(redis), null)), call),
+                at -> write(
+                        at, at.write(Operations.encode(Operation.newBuilder().setRedis(redis), null)), call),
                 call.deadlineNanos());
     }
 

@@ -1,6 +1,5 @@
 package io.aitta.api.keys;
 
-import java.util.List;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -14,6 +13,7 @@ import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /** Checks the request of any {@link GrpcWrite}, and sends it to its partition. Thread-safe. */
@@ -33,7 +33,8 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var target = new Target(routing, table, slots, header.getEpoch());
         return new PartitionRequest.Write<R>(
                         target,
-                        target.write(validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)))),
+                        target.write(
+                                validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)))),
                         validator.acknowledgement(header),
                         write.fastOutcome(request),
                         (responseHeader, outcome) -> (R) write.response(responseHeader, outcome))

@@ -2,7 +2,6 @@ package io.aitta.api.redis;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.SlotRule;
@@ -12,6 +11,7 @@ import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.Replies;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;

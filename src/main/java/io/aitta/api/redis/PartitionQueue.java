@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
-import io.aitta.common.PartitionId;
 import com.google.common.collect.Lists;
+import io.aitta.common.PartitionId;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;

@@ -18,11 +18,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -278,7 +274,8 @@ final class Pipeline {
         PendingCommand first = runs.peek();
         return first != null
                 && first.plan != null
-                && first.plan.steps().stream().anyMatch(step -> StepQueues.queueOf(step).equals(partition));
+                && first.plan.steps().stream()
+                        .anyMatch(step -> StepQueues.queueOf(step).equals(partition));
     }
 
     private void beginSteps(PartitionId partition) {

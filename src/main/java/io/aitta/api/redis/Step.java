@@ -2,10 +2,6 @@ package io.aitta.api.redis;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.kv.rows.SlotRanges;
-import io.aitta.kv.redis.Keys;
-import io.aitta.kv.redis.DataCommand;
-import io.aitta.kv.DataCommands;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -13,9 +9,13 @@ import io.aitta.api.redis.push.LogPosition;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -83,7 +83,12 @@ public final class Step {
         this(table, slots, false, request, read);
     }
 
-    private Step(TableRoutes table, SlotRange slots, boolean isDivisible, RedisRequest request, @Nullable GetOperation read) {
+    private Step(
+            TableRoutes table,
+            SlotRange slots,
+            boolean isDivisible,
+            RedisRequest request,
+            @Nullable GetOperation read) {
         this.table = table;
         this.slots = slots;
         this.isDivisible = isDivisible;
@@ -131,11 +136,13 @@ public final class Step {
             // A partition that has split meanwhile must reject the step, instead of running it over its own keys only.
             operation.setSlots(SlotRanges.encode(slots));
         }
-        return Write.toKeys(partition, slots, Operations.encode(operation, null)).withScriptsOf(request);
+        return Write.toKeys(partition, slots, Operations.encode(operation, null))
+                .withScriptsOf(request);
     }
 
     private boolean isForWholeTable() {
-        return request.getCommandsList().stream().anyMatch(command -> DataCommands.definitionOf(command).keys() == Keys.TABLE);
+        return request.getCommandsList().stream()
+                .anyMatch(command -> DataCommands.definitionOf(command).keys() == Keys.TABLE);
     }
 
     /** The same read, with newer routes. */

@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
-import io.aitta.common.SlotRange;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.LogClock;
 import io.aitta.kv.redis.Replies;
@@ -58,6 +58,7 @@ public final class TimeCommand {
                 .addCommands(DataCommands.named("time").with(List.of()))
                 .setTable(table.redisSettings(request.services.limits()))
                 .build();
-        return new Plan.Keyed(List.of(new Step(table, SlotRange.of(0), time, null)), replies -> Reply.value(replies.get(0)));
+        return new Plan.Keyed(
+                List.of(new Step(table, SlotRange.of(0), time, null)), replies -> Reply.value(replies.get(0)));
     }
 }

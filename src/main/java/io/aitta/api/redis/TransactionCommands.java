@@ -1,12 +1,12 @@
 package io.aitta.api.redis;
 
-import io.aitta.common.SlotRange;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.SlotRule;
 import io.aitta.api.redis.Client.Watched;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -270,7 +270,8 @@ public final class TransactionCommands {
             if (!(plan instanceof Plan.Keyed keyed)
                     || command.command.keys() == Keys.TABLE
                             && (keyed.steps().size() > 1
-                            || command.table().isSharded() && !command.table().hasTransactionsAcrossPartitions())) {
+                                    || command.table().isSharded()
+                                            && !command.table().hasTransactionsAcrossPartitions())) {
                 throw RedisException.limit("'" + command.command.name() + "' is not possible within a transaction");
             }
             if (changesTracking && command.command.right() == Command.Right.READ) {

@@ -20,8 +20,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Runs a Redis command on hashes, lists, sets, streams or any other keys, exactly once.",
             "Each element of the reply is printed on a line, and nested ones are indented. The exit code is 1 "
-                    + "for a nil reply. A blocking command makes one attempt, and does not wait. In a sharded "
-                    + "table, all keys need the same hash tag. Options go before the command. "
+                    + "for a nil reply. A blocking command makes one attempt, and does not wait. "
+                    + "Options go before the command. "
                     + "The default --timeout is 15s, because a command or script may run for 5s."
         },
         footerHeading =

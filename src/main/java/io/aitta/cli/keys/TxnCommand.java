@@ -27,8 +27,8 @@ import picocli.CommandLine.Parameters;
         description = {
             "Runs a transaction: checks conditions, then does one of two lists of operations atomically.",
             "If all conditions hold, the operations of --then are done, otherwise those of --else. "
-                    + "Without conditions it is an atomic batch. In a sharded table, all keys need one slot. To ensure this, "
-                    + "give them the same hash tag, as in {acct}a and {acct}b.",
+                    + "Without conditions it is an atomic batch. The keys may be in any partitions. It is fastest if "
+                    + "they have the same hash tag, as in {acct}a and {acct}b.",
             "Each condition or operation is one argument, with the quoting of a shell ('a b', \"a b\", \\):%n"
                     + "  conditions   absent KEY | present KEY | version KEY N | value KEY VALUE%n"
                     + "  operations   get KEY | set KEY VALUE [--ttl TIME] | del KEY | append KEY VALUE%n"

@@ -1,7 +1,7 @@
 package io.aitta.kv.redis;
 
-import io.aitta.common.Feature;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;

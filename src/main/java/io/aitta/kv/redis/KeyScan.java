@@ -1,12 +1,12 @@
 package io.aitta.kv.redis;
 
-import io.aitta.common.SlotRange;
-import io.aitta.kv.space.WrongPartition;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Optional;
@@ -20,8 +20,12 @@ import java.util.function.Predicate;
 public record KeyScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable checkLimits, int maxBytes) {
 
     public static void register(Registry registry) {
-        registry.add("keys", 2, DataCommand.Access.READ, Keys.TABLE, call -> keys ->
-                new KeyScan(keys, key -> true, keys::checkTime, call.maxBytes()).all(call));
+        registry.add(
+                "keys",
+                2,
+                DataCommand.Access.READ,
+                Keys.TABLE,
+                call -> keys -> new KeyScan(keys, key -> true, keys::checkTime, call.maxBytes()).all(call));
         registry.add("dbsize", 1, DataCommand.Access.READ, Keys.TABLE, call -> KeyScan::count);
     }
 

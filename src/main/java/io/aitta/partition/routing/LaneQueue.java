@@ -75,9 +75,10 @@ final class LaneQueue implements Iterable<QueuedWrite> {
      */
     void fill(LaneBatch.Builder batch, Predicate<QueuedWrite> prepare) {
         var held = new ArrayList<QueuedWrite>(0);
-        var firstWaiting = new HashMap<Integer, QueuedWrite>(0);
+        var waiting = new ArrayList<QueuedWrite>(0);
         for (QueuedWrite write; (write = writes.peek()) != null; writes.remove()) {
-            if (!heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection()) || waitsForOtherLane(write, firstWaiting)) {
+            if (!heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection())
+                    || waitsForOtherLane(write, waiting)) {
                 held.add(write);
                 continue;
             }
@@ -93,22 +94,11 @@ final class LaneQueue implements Iterable<QueuedWrite> {
         Lists.reverse(held).forEach(writes::addFirst);
     }
 
-    /**
-     * In the coordinator's lane, the later writes of a connection wait too, because they may share other slots with the
-     * write that waits.
-     *
-     * @param firstWaiting for each connection, the earliest write for the coordinator that was found waiting so far
-     */
-    private static boolean waitsForOtherLane(QueuedWrite write, Map<Integer, QueuedWrite> firstWaiting) {
-        var first = firstWaiting.isEmpty() ? null : firstWaiting.get(write.connection());
-        if (first != null && write.follows(first)) {
-            return true;
-        }
-        boolean waits = write.awaitsOtherWrite();
-        if (waits && write.needsCoordinator()) {
-            firstWaiting.put(write.connection(), write);
-        }
-        return waits;
+    /** @param waiting the writes before this one that were found waiting. The write is added if it must wait too */
+    private static boolean waitsForOtherLane(QueuedWrite write, List<QueuedWrite> waiting) {
+        boolean waits = write.awaitsOtherWrite()
+                || !waiting.isEmpty() && waiting.stream().anyMatch(write::mustFollow);
+        return waits && waiting.add(write);
     }
 
     /** Keeps a connection's writes out of all batches until {@link #release}, or until the hold times out. */

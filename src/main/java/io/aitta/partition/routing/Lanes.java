@@ -1,6 +1,5 @@
 package io.aitta.partition.routing;
 
-import java.util.ArrayList;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
@@ -18,6 +17,7 @@ import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.SessionStamp;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

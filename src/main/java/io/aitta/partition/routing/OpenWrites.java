@@ -1,9 +1,9 @@
 package io.aitta.partition.routing;
 
-import java.util.function.Consumer;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**

@@ -2,10 +2,6 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
-import org.jspecify.annotations.Nullable;
-import java.util.Arrays;
-import java.util.ArrayList;
-import java.util.List;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
@@ -14,8 +10,12 @@ import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.proto.record.v1.Operation;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A write in a {@link Lane}. Guarded by the lock of the lane's {@link TableLanes}. */
 class QueuedWrite extends OpenWrites.Link {
@@ -117,17 +117,21 @@ class QueuedWrite extends OpenWrites.Link {
         return !call.policy.isOwnConnection() && write.connection() != 0 && write.slots() != null;
     }
 
-    /** Whether the other write has the same connection, and was made before this one. */
-    final boolean follows(QueuedWrite other) {
-        return connection() == other.connection()
-                && (call == other.call ? position > other.position : call.number - other.call.number > 0);
+    /** Whether the other write is an earlier one of the same stream, and has one of this write's slots. */
+    final boolean mustFollow(QueuedWrite other) {
+        return isOfStream()
+                && other.isOfStream()
+                && connection() == other.connection()
+                && (call == other.call ? position > other.position : call.number - other.call.number > 0)
+                && sharesSlotWith(other);
     }
 
     /** The slots of the declared keys, in ascending order. The write must have slots, and must not be divisible. */
     final int[] keySlots() {
         if (keySlots == null) {
             var range = requireNonNull(write.slots());
-            keySlots = range.first() == range.last() ? new int[] {range.first()} : Operations.slotsOf(write.operation());
+            keySlots =
+                    range.first() == range.last() ? new int[] {range.first()} : Operations.slotsOf(write.operation());
         }
         return keySlots;
     }
@@ -143,10 +147,11 @@ class QueuedWrite extends OpenWrites.Link {
         return next < keySlots().length && keySlots()[next] <= range.last();
     }
 
-    final boolean sharesSlotWith(QueuedWrite other) {
+    private boolean sharesSlotWith(QueuedWrite other) {
         var range = requireNonNull(other.write.slots());
         return hasKeyIn(range)
-                && (other.write.isDivisible() || Arrays.stream(other.keySlots()).anyMatch(slot -> hasKeyIn(SlotRange.of(slot))));
+                && (other.write.isDivisible()
+                        || Arrays.stream(other.keySlots()).anyMatch(slot -> hasKeyIn(SlotRange.of(slot))));
     }
 
     /** Keeps this write out of all batches until an earlier write has its response. */

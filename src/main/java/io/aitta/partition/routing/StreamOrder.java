@@ -51,7 +51,7 @@ final class StreamOrder {
     }
 
     private static void awaitIfNeeded(QueuedWrite write, QueuedWrite other) {
-        if (other.isOfStream() && write.follows(other) && write.sharesSlotWith(other)) {
+        if (write.mustFollow(other)) {
             write.await(other);
         }
     }

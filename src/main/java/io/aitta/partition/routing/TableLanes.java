@@ -2,16 +2,16 @@ package io.aitta.partition.routing;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
-import java.util.HashSet;
-import java.util.HashMap;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.common.round.Round;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -255,7 +255,8 @@ final class TableLanes {
             streamOrder.toPartition(write);
             lane.add(write);
         } else if (write.write.isDivisible()) {
-            int last = requireNonNull(owners.floorEntry(slots.first()).getValue().slots).last();
+            int last = requireNonNull(owners.floorEntry(slots.first()).getValue().slots)
+                    .last();
             // The caller gets the responses of the parts instead.
             OpenWrites.remove(write);
             onEnded(write);
@@ -266,7 +267,8 @@ final class TableLanes {
             streamOrder.toCoordinator(write, owners.values());
             lane(PartitionId.COORDINATOR).add(write);
         } else {
-            String message = "the keys of the request are now in several partitions of the table '" + first.table() + "'";
+            String message =
+                    "the keys of the request are now in several partitions of the table '" + first.table() + "'";
             lane(0).open.complete(write, new Rejection(ErrorReason.CROSS_SLOT, message));
         }
     }

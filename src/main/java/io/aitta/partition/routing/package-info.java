@@ -31,6 +31,12 @@
  * node tries again: a write in its lane, a read with newer routes ({@code Routing.refresh}). A Redis connection adopts
  * new routes only when it has no steps queued, so that it reads its own writes.
  *
+ * <p><b>The coordinator has a lane too.</b> It gets a write whose slots belong to several partitions, and a script that its
+ * partition has rejected because of an undeclared key ({@code CrossingScripts} remembers such scripts). After a
+ * misrouted command, a partition also rejects the later writes of that connection in the batch, so they cannot overtake
+ * it. The rest of a Redis pipeline then follows it to the coordinator; the writes of a gRPC stream wait for each other
+ * only if they share a slot ({@code StreamOrder}).
+ *
  * <p><b>Blocked clients wait at the primary</b> ({@code Waiters}). The write that makes an element available serves the
  * oldest of them in the same entry, and puts the result into its lane's mailbox, a replicated list of results that the
  * lane empties with one long poll ({@code LaneWaiters}). Waiters are soft state: after a failover or split the poll

@@ -64,8 +64,7 @@ class ConcurrentDifferentialTest extends RedisNodeFixture {
     private static void assertThatTheFirstKeyIsPopped(Supplier<RespClient> connect) {
         try (var observer = connect.get();
                 var workload = new RedisWorkload(number -> connect.get())) {
-            var popped = CompletableFuture.supplyAsync(
-                    () -> workload.call(0, List.of("BLPOP", "list1", "list2", "0")));
+            var popped = CompletableFuture.supplyAsync(() -> workload.call(0, List.of("BLPOP", "list1", "list2", "0")));
             Eventually.holds(() ->
                     assertThat(observer.call("INFO", "clients")).asString().contains("blocked_clients:1"));
             workload.execute(1, List.of(List.of("RPUSH", "list2", "2"), List.of("RPUSH", "list1", "1")));

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.api.Eventually;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.AlterTableRequest;
@@ -9,7 +10,6 @@ import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TableOptions;
-import io.aitta.Await;
 import io.aitta.testkit.AittaExtension;
 import java.time.Duration;
 
@@ -29,7 +29,8 @@ public final class SplitRedis {
                         .setOptions(TableOptions.newBuilder().setRedisMode(RedisMode.REDIS_MODE_STANDALONE))
                         .build());
         try (var redis = connect(aitta, table)) {
-            Eventually.holds(() -> assertThat(redis.call("INFO", "cluster")).asString().contains("cluster_enabled:0"));
+            Eventually.holds(
+                    () -> assertThat(redis.call("INFO", "cluster")).asString().contains("cluster_enabled:0"));
         }
         return table;
     }
@@ -43,7 +44,10 @@ public final class SplitRedis {
     /** Splits a table as {@code aitta table split} does, and waits until it has all its partitions. */
     public static void split(AittaClient client, String table) {
         client.admin()
-                .splitTable(SplitTableRequest.newBuilder().setName(table).setPartitions(PARTITIONS).build());
+                .splitTable(SplitTableRequest.newBuilder()
+                        .setName(table)
+                        .setPartitions(PARTITIONS)
+                        .build());
         var describe = DescribeTableRequest.newBuilder().setName(table).build();
         Await.until(
                 table + " is split",

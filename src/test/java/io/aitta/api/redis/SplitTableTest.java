@@ -59,7 +59,8 @@ class SplitTableTest extends RedisNodeFixture {
     @Test
     void inClusterModeACommandForSeveralPartitionsKeepsItsPlaceInAPipeline() {
         table = aitta.createTable(SplitRedis.PARTITIONS).name();
-        var redis = send(connect(), "SET a 1", "SET b 2", "MGET a b", "MSET a 3 b 4", "INCR b", "GET a", "DEL a b", "GET b");
+        var redis = send(
+                connect(), "SET a 1", "SET b 2", "MGET a b", "MSET a 3 b 4", "INCR b", "GET a", "DEL a b", "GET b");
         expect(redis, "OK", "OK", "[1, 2]", "OK", "5", "3", "2", "null");
     }
 
@@ -81,7 +82,10 @@ class SplitTableTest extends RedisNodeFixture {
     void pipelinesKeepTheirOrderWhileTheTableIsSplit() {
         table = "split-under-load";
         var admin = aitta.client().admin();
-        admin.createTable(CreateTableRequest.newBuilder().setName(table).setSinglePartition(true).build());
+        admin.createTable(CreateTableRequest.newBuilder()
+                .setName(table)
+                .setSinglePartition(true)
+                .build());
         var continues = new AtomicBoolean(true);
         try {
             var writer = connect();
@@ -94,7 +98,8 @@ class SplitTableTest extends RedisNodeFixture {
             loads.forEach(CompletableFuture::join);
 
             assertThat(writer.call("INFO")).asString().contains("cluster_enabled:0", "redis_mode:standalone");
-            assertThat((List<?>) ((List<?>) writer.call("SCAN", "0", "COUNT", "100")).get(1)).hasSize(4);
+            assertThat((List<?>) ((List<?>) writer.call("SCAN", "0", "COUNT", "100")).get(1))
+                    .hasSize(4);
         } finally {
             continues.set(false);
             admin.dropTable(DropTableRequest.newBuilder().setName(table).build());
@@ -125,7 +130,8 @@ class SplitTableTest extends RedisNodeFixture {
     private static void check(RespClient reader, int round) {
         var seen = new ArrayList<Long>();
         if (round % 2 == 0) {
-            ((List<?>) reader.call("MGET", "d", "c", "b", "a")).forEach(value -> seen.add(Long.valueOf((String) value)));
+            ((List<?>) reader.call("MGET", "d", "c", "b", "a"))
+                    .forEach(value -> seen.add(Long.valueOf((String) value)));
             assertThat(seen.get(3) - seen.get(0)).as("one state: %s", seen).isLessThanOrEqualTo(1);
         } else {
             send(reader, "GET d", "GET c", "GET b", "GET a");

@@ -19,9 +19,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 class RoutingSimulationTest {
     @Test
     void writesKeepTheirOrderAndAreAppliedOnce() {
-        Seeds.each(
-                Tier.seeds("aitta.routing.seeds", 5, 50, 500),
-                seed -> assertThat(new RoutingWorld(seed, Bug.NONE).run().coordinated).isPositive());
+        Seeds.each(Tier.seeds("aitta.routing.seeds", 5, 50, 500), seed -> assertThat(
+                        new RoutingWorld(seed, Bug.NONE).run().coordinated)
+                .isPositive());
     }
 
     @ParameterizedTest

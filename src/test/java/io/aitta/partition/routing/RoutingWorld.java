@@ -163,7 +163,8 @@ final class RoutingWorld implements Placements {
             var call = Commands.script(
                     "redis.call('set', KEYS[1], ARGV[1]) return redis.call('exists', '" + anyKey() + "')");
             var arguments = Commands.command("evalsha", call.getScript().getSha(), 1, first, item.id);
-            request = Commands.request(arguments.toBuilder().setScript(call.getScript()).build());
+            request = Commands.request(
+                    arguments.toBuilder().setScript(call.getScript()).build());
         } else {
             request = Commands.request(
                     first.equals(last)
@@ -215,7 +216,9 @@ final class RoutingWorld implements Placements {
         var store = stores.get(attempt.partition().partition());
         var stamp = isCoordinator && planted == Bug.COORDINATOR_FORGETS_BATCHES ? null : attempt.stamp();
         var tags = planted == Bug.MISROUTED_WRITE_IS_OVERTAKEN
-                ? IntStream.range(0, attempt.tags().size()).mapToObj(i -> Deferral.tag(i, false)).toList()
+                ? IntStream.range(0, attempt.tags().size())
+                        .mapToObj(i -> Deferral.tag(i, false))
+                        .toList()
                 : attempt.tags();
         var result = evaluatorOf(store)
                 .evaluate(
@@ -258,7 +261,10 @@ final class RoutingWorld implements Placements {
         var departed = topology.get(child).slots();
         var store = stores.get(parent);
         store.apply(evaluatorOf(store)
-                .split(Split.newBuilder().setChild(child).setSlots(SlotRanges.encode(departed)).build()));
+                .split(Split.newBuilder()
+                        .setChild(child)
+                        .setSlots(SlotRanges.encode(departed))
+                        .build()));
         evaluators.remove(store).close();
         stores.put(child, store.child(departed));
         within(random.nextBoolean() ? 5 : 200, () -> knownTopology = topology);

@@ -1,9 +1,8 @@
 package io.aitta.api.redis.commands;
 
-import io.aitta.kv.DataCommands;
-import io.aitta.api.redis.CommandPlanner;
 import com.google.protobuf.ByteString;
 import io.aitta.api.keys.ReadFreshness;
+import io.aitta.api.redis.CommandPlanner;
 import io.aitta.api.redis.Cursors.Position;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
@@ -11,6 +10,7 @@ import io.aitta.api.redis.Request;
 import io.aitta.api.scan.SlotReader;
 import io.aitta.api.scan.TableScan;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.ScanOptions;
@@ -127,7 +127,9 @@ public final class ScanCommands {
      * partitions are not taken at one point in time. A Redis Cluster does not promise one state, and neither does a replica.
      */
     static boolean needsCoordinator(Request request) {
-        return request.table().isSplitSingleRedis() && request.client.readLevel() == ReadLevel.STRONG && !request.isQueued();
+        return request.table().isSplitSingleRedis()
+                && request.client.readLevel() == ReadLevel.STRONG
+                && !request.isQueued();
     }
 
     public static Plan keys(Request request) {

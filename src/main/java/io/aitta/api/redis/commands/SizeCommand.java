@@ -1,11 +1,11 @@
 package io.aitta.api.redis.commands;
 
-import io.aitta.kv.DataCommands;
 import io.aitta.api.redis.CommandPlanner;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;

@@ -3,7 +3,6 @@ package io.aitta.kv.redis.collections;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
-import java.util.stream.IntStream;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
@@ -32,6 +31,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** SORT and SORT_RO. They sort in memory. */
@@ -118,8 +118,9 @@ public final class SortCommand implements Action {
     /** Whether a call of SORT or SORT_RO may read keys outside the slot of the sorted key. */
     public static boolean readsOtherSlots(Arguments call) {
         return IntStream.range(3, call.size())
-                .anyMatch(i -> (call.word(i - 1).equals("BY") || call.word(i - 1).equals("GET"))
-                        && formsKeysInOtherSlots(call, i));
+                .anyMatch(
+                        i -> (call.word(i - 1).equals("BY") || call.word(i - 1).equals("GET"))
+                                && formsKeysInOtherSlots(call, i));
     }
 
     /** Whether a pattern has a star, and lacks the hash tag of the sorted key before the star. */

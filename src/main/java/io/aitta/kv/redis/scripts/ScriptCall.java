@@ -1,6 +1,5 @@
 package io.aitta.kv.redis.scripts;
 
-import io.aitta.kv.redis.KeyScan;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.KeyHash;
@@ -9,6 +8,7 @@ import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.KeyScan;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
@@ -170,8 +170,7 @@ public final class ScriptCall {
         } else if (!isPermitted(definition)) {
             throw new RedisException(
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
-        } else if (call.needsOneSlot()
-                && !definition.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
+        } else if (call.needsOneSlot() && !definition.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
             throw new RedisException("ERR Script attempted to access keys that do not hash to the same slot");
         } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
             throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.requests;
 
-import io.aitta.proto.record.v1.RedisRequest;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -15,6 +14,7 @@ import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;

@@ -63,15 +63,19 @@ final class Deduplicator {
             return hasCapacity(session, stamp) ? Optional.empty() : Optional.of(full());
         }
         if (known.getKeysChecksum() != keysChecksum) {
-            return Optional.of(Rejected.outcome(
-                            ErrorReason.SESSION_REUSED,
-                            "sequence " + stamp.getSequence() + ", item " + stamp.getItem()
-                                    + " was used for other keys; every operation needs its own")
-                    .toByteArray());
+            return Optional.of(reused(stamp).toByteArray());
         }
         sessions.use(session, stamp, timestampMillis);
         return Optional.of(
                 sessions.withBytes(session.client(), known).getOutcome().toByteArray());
+    }
+
+    /** The rejection of an operation whose stamp belongs to another operation. */
+    static Outcome reused(SessionStamp stamp) {
+        return Rejected.outcome(
+                ErrorReason.SESSION_REUSED,
+                "sequence " + stamp.getSequence() + ", item " + stamp.getItem()
+                        + " was used for other keys; every operation needs its own");
     }
 
     private boolean hasCapacity(Session session, SessionStamp stamp) {

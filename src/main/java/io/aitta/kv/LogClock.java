@@ -82,6 +82,11 @@ public final class LogClock {
         }
     }
 
+    /** The latest time that {@link #read} may have returned, in Unix microseconds. */
+    long shownMicros() {
+        return millis * MICROS_PER_MILLI + firstUnreadFraction - 1;
+    }
+
     long millis() {
         return millis;
     }

@@ -33,10 +33,11 @@ final class RequestEvaluator {
     private static final byte[] DEFERRED =
             Outcome.newBuilder().setDeferred(true).build().toByteArray();
 
-    private static final byte[] LOCKED =
-            Outcome.newBuilder().setLocked(true).build().toByteArray();
+    static final byte[] LOCKED = Outcome.newBuilder().setLocked(true).build().toByteArray();
 
-    private static final Outcome OUT_OF_TURN =
+    static final String MALFORMED = "the operation does not decode, or lacks its kind, a key or a condition's kind";
+
+    static final Outcome OUT_OF_TURN =
             Rejected.outcome(ErrorReason.INVALID_SESSION, "the previous batch of the session is not complete");
 
     private final EntryBuilder entry;
@@ -221,8 +222,7 @@ final class RequestEvaluator {
                 .filter(decoded -> !decoded.hasPoll())
                 .orElse(null);
         if (operation == null) {
-            String message = "the operation does not decode, or lacks its kind, a key or a condition's kind";
-            return entry.answer(Rejected.outcome(ErrorReason.MALFORMED_OPERATION, message));
+            return entry.answer(Rejected.outcome(ErrorReason.MALFORMED_OPERATION, MALFORMED));
         }
         if (operation.hasStep()) {
             return locks.step(operation.getStep(), entry);

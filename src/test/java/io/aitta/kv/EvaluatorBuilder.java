@@ -1,12 +1,14 @@
 package io.aitta.kv;
 
 import io.aitta.common.HeapBudget;
+import io.aitta.common.SlotMap;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Publication;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 
 /** Builds an {@link Evaluator} for a test. By default its memory has no limits, and no operation times out. */
@@ -86,7 +88,16 @@ public final class EvaluatorBuilder {
     }
 
     public Evaluator build() {
-        var settings = new EvaluatorSettings(
+        return new Evaluator(store, applied, settings());
+    }
+
+    /** Builds the evaluator of a table's coordinator instead. */
+    public Coordinator coordinator(long term, Supplier<SlotMap> partitions) {
+        return new Coordinator(store, applied, term, settings(), partitions);
+    }
+
+    private EvaluatorSettings settings() {
+        return new EvaluatorSettings(
                 ownNode,
                 recoveryEpoch,
                 isEssential,
@@ -98,6 +109,5 @@ public final class EvaluatorBuilder {
                 deferral,
                 subscribers,
                 announcesExpired);
-        return new Evaluator(store, applied, settings);
     }
 }

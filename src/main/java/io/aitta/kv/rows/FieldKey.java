@@ -3,6 +3,8 @@ package io.aitta.kv.rows;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import java.nio.ByteBuffer;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Identifies a row of a collection. The row key consists of the collection's key, with a byte 255 after each zero byte,
@@ -45,6 +47,20 @@ public record FieldKey(ByteString key, ByteString name) {
 
     /** @throws IllegalArgumentException if {@code row} is not the row key of a field */
     public static FieldKey of(ByteString row) {
+        var field = parse(row);
+        if (field == null) {
+            throw new IllegalArgumentException(
+                    "a row key of " + row.size() + " bytes is not the key of a field: it is corrupt");
+        }
+        return field;
+    }
+
+    /** The key of the collection that a row belongs to; empty if {@code row} is only a bound between collections. */
+    public static Optional<ByteString> keyOf(ByteString row) {
+        return Optional.ofNullable(parse(row)).map(FieldKey::key);
+    }
+
+    private static @Nullable FieldKey parse(ByteString row) {
         var key = ByteBuffer.allocate(row.size());
         for (int i = 0; i + 1 < row.size(); i++) {
             byte next = row.byteAt(i);
@@ -54,7 +70,6 @@ public record FieldKey(ByteString key, ByteString name) {
             key.put(next);
             i += next == 0 ? 1 : 0;
         }
-        throw new IllegalArgumentException(
-                "a row key of " + row.size() + " bytes is not the key of a field: it is corrupt");
+        return null;
     }
 }

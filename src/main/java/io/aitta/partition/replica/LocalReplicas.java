@@ -1,9 +1,12 @@
 package io.aitta.partition.replica;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.RetentionReport;
@@ -48,6 +51,7 @@ public final class LocalReplicas {
 
     private volatile ClusterFacts cluster = ClusterFacts.UNKNOWN;
     private volatile PublicationHandler publications = PublicationHandler.NONE;
+    private volatile @Nullable PartitionAccess partitions;
     private volatile PendingStarts pendingStarts = new PendingStarts(false, 0);
     private volatile RetentionReport retention = RetentionReport.getDefaultInstance();
     private volatile boolean suspended;
@@ -175,6 +179,16 @@ public final class LocalReplicas {
     /** Whether a chunk of a snapshot was sent since the last call. It saves visiting thousands of idle replicas. */
     public boolean takeSnapshotActivity() {
         return hasSentSnapshot.getAndSet(false);
+    }
+
+    /** The node's router, through which a table's coordinator reaches the table's partitions. */
+    PartitionAccess partitions() {
+        return requireNonNull(partitions, "the node has no router");
+    }
+
+    /** Must be called before the first replica starts. */
+    public void reachPartitionsThrough(PartitionAccess router) {
+        partitions = router;
     }
 
     PublicationHandler publications() {

@@ -37,7 +37,8 @@ import org.slf4j.LoggerFactory;
  * This also applies to an entry without changes: its commit proves that this replica was still the primary, as the
  * lease does for a read.
  *
- * <p>Used only by {@link ReplicaLog}. Not final, because the simulator breaks its rules to prove that it would notice.
+ * <p>Used only by {@link ReplicaLog}. A table's coordinator has a {@link TurnProposer}, and the simulator has
+ * subclasses that break the rules, to prove that it would notice.
  */
 class Proposer {
 
@@ -116,7 +117,7 @@ class Proposer {
      * threads load the sessions, and the caller must give the writes back. This happens after an election, and after a
      * partition was idle.
      */
-    final boolean prepareSessions() {
+    boolean prepareSessions() {
         var current = evaluator;
         if (current == null) {
             return coldWrites.prepareSessions();
@@ -154,6 +155,17 @@ class Proposer {
     boolean mayOverlap() {
         return evaluator != null && evaluator.mayOverlap();
     }
+
+    /**
+     * Whether {@link #evaluate} can return the entry of this batch now. If not, the proposer keeps the batch, and sends
+     * it to the log again later.
+     */
+    boolean isReady(ReplicaLog.Propose batch, Status status) {
+        return true;
+    }
+
+    /** Called when the log gives a batch back to the replica without an entry. */
+    void onDeclined() {}
 
     /**
      * Evaluates as many of the writes as fit into one log entry, in order. The caller must append the entry to the log.
@@ -270,10 +282,15 @@ class Proposer {
         }
         evaluator.countSilence(ASKED_LANES_INTERVAL.toMillis());
         if (evaluator.hasNews()) {
-            long now = local.nowNanos();
-            var removal = List.of(Operations.removeExpired(1));
-            local.actor().tell(new Replica.Write(0, null, false, now, now + WAKE_UP_NANOS, response -> {}, 0, removal));
+            proposeEmptyEntry();
         }
+    }
+
+    /** Sends the replica a harmless write, so that an entry is evaluated. */
+    final void proposeEmptyEntry() {
+        long now = local.nowNanos();
+        var removal = List.of(Operations.removeExpired(1));
+        local.actor().tell(new Replica.Write(0, null, false, now, now + WAKE_UP_NANOS, response -> {}, 0, removal));
     }
 
     /** Releases the evaluator's resources. Called when the {@link ReplicaLog} actor has stopped. */
@@ -321,22 +338,25 @@ class Proposer {
     private Evaluator evaluatorFor(Status status) {
         if (evaluator == null) {
             ReplicaStore store = local.store();
-            var settings = new EvaluatorSettings(
-                    status.primary().orElseThrow().value(),
-                    status.term().recoveryEpoch(),
-                    local.id().equals(PartitionId.META),
-                    timeLimit,
-                    SessionTable.Limits.DEFAULT,
-                    local.resources().heap(),
-                    local.resources().writeMemory(),
-                    local.resources().removals(),
-                    coldWrites,
-                    local::subscribersOf,
-                    local::announcesExpired);
-            evaluator = new Evaluator(store.rows(), store.applyState(), settings);
+            evaluator = new Evaluator(store.rows(), store.applyState(), settingsFor(status));
         }
         term = status.term();
         return evaluator;
+    }
+
+    final EvaluatorSettings settingsFor(Status status) {
+        return new EvaluatorSettings(
+                status.primary().orElseThrow().value(),
+                status.term().recoveryEpoch(),
+                local.id().equals(PartitionId.META),
+                timeLimit,
+                SessionTable.Limits.DEFAULT,
+                local.resources().heap(),
+                local.resources().writeMemory(),
+                local.resources().removals(),
+                coldWrites,
+                local::subscribersOf,
+                local::announcesExpired);
     }
 
     /** Called when the store has applied a data entry. */

@@ -92,6 +92,9 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         INSTANCE
     }
 
+    /** A response or a timer for the {@link TurnProposer} of a table's coordinator. */
+    record Turn(TurnProposer.Event event) implements Command {}
+
     /** Sent by a timer while the primary waits for a sign of life from the node of a blocked client. */
     private enum CheckAskedLanes implements Command {
         INSTANCE
@@ -207,8 +210,14 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             LocalReplica local,
             InFlightWrites inFlight,
             Proposer proposer) {
-        return Behaviors.setup(context -> Behaviors.withTimers(
-                timers -> new ReplicaLog(context, timers, id, replicaContext, local, inFlight, proposer)));
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> new ReplicaLog(
+                context,
+                timers,
+                id,
+                replicaContext,
+                local,
+                inFlight,
+                id.isCoordinator() ? new TurnProposer(local, replicaContext, context.getSelf(), timers) : proposer)));
     }
 
     /** The persistence id. It has the node's name, because several nodes may share a database. */
@@ -301,7 +310,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     private Effect<BinlogEvent, BinlogState> run(Command command, BinlogState state) {
         if (command instanceof Propose propose) {
-            return propose(propose.writes(), propose.mostOperations(), state);
+            return propose(propose, state);
+        }
+        if (command instanceof Turn turn) {
+            ((TurnProposer) proposer).on(turn.event());
+            return Effect().none();
         }
         if (command instanceof WakeUp wakeUp) {
             return onWakeUp(wakeUp.dueNanos(), state);
@@ -542,8 +555,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     }
 
     /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
-    private Effect<BinlogEvent, BinlogState> propose(
-            List<Replica.Write> writes, int mostOperations, BinlogState state) {
+    private Effect<BinlogEvent, BinlogState> propose(Propose batch, BinlogState state) {
+        var writes = batch.writes();
         var status = raft.status(local.nowNanos());
         var declined = raft.checkProposal()
                 .or(() -> proposer.mayEvaluate(status)
@@ -555,6 +568,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                         : Optional.of(
                                 new io.aitta.raft.Effect.Declined(Reason.WINDOW_FULL, "the sessions are loading")));
         if (declined.isPresent()) {
+            proposer.onDeclined();
             inFlight.decline(writes);
             // Publish first, so that the parent sees the status that caused the batch to be declined.
             publish();
@@ -565,8 +579,12 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         // Send this round's messages first, so that the responses to the previous entry do not wait for this
         // evaluation.
         Round.beforeSlowStep();
+        if (!proposer.isReady(batch, status)) {
+            return Effect().none();
+        }
         proposer.setSplitDue(replicaContext.splits().due(id, local.slots()).isPresent());
-        var proposal = local.resources().stalls().watch(() -> proposer.evaluate(writes, mostOperations, status));
+        var proposal =
+                local.resources().stalls().watch(() -> proposer.evaluate(writes, batch.mostOperations(), status));
         inFlight.propose(proposal);
         scheduleAskedLanesCheck();
         if (proposal.entry() == null) {

@@ -172,6 +172,7 @@ public final class PartitionRouter implements PartitionAccess {
      */
     public Requester setResponseHandler(ActorRef<Replica.Response> spawned) {
         responses = new Requester.Local(spawned);
+        replicas.reachPartitionsThrough(this);
         return responses;
     }
 
@@ -201,6 +202,15 @@ public final class PartitionRouter implements PartitionAccess {
             WritePolicy policy,
             Consumer<Response> observer) {
         lanes.write(writes, acknowledgement, deadlineNanos, policy, observer);
+    }
+
+    @Override
+    public CompletionStage<WriteReply> send(PartitionId partition, byte[] operation, long deadlineNanos) {
+        var reply = new CompletableFuture<WriteReply>();
+        sendWrite(
+                new Lanes.Attempt(partition, null, false, List.of(operation), deadlineNanos),
+                replies -> reply.complete(replies.get(0)));
+        return reply;
     }
 
     @Override

@@ -370,6 +370,14 @@ public interface PartitionAccess {
     }
 
     /**
+     * Sends an idempotent operation to a partition's primary, once. It need not wait for the node's other writes, and its
+     * outcome is kept in no write session.
+     */
+    default CompletionStage<WriteReply> send(PartitionId partition, byte[] operation, long deadlineNanos) {
+        return write(partition, operation, Acknowledgement.QUORUM, deadlineNanos);
+    }
+
+    /**
      * Runs a blocking Redis command, in order with the writes. If the command finds no data, it waits at the primary
      * until a write serves it or it is canceled. The wait survives any outage. If the response is an unknown outcome,
      * and a pop later turns out to have taken elements, they are put back.

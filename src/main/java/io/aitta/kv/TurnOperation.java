@@ -1,0 +1,99 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.turns.TurnRows;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.SessionRecord;
+import io.aitta.proto.record.v1.WatchedKey;
+import io.aitta.proto.v1.HashField;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An operation at the coordinator, with what it declares: its keys, its watched keys and its write session.
+ *
+ * @param encoded the serialized {@code operation}
+ * @param keys the declared keys, without the watched ones
+ * @param session the operation's place in its client's write session, without an outcome; null if it has none
+ */
+record TurnOperation(byte[] encoded, Operation operation, List<ByteString> keys, @Nullable SessionRecord session) {
+
+    /** Empty if the bytes are not an operation that a coordinator takes. */
+    static Optional<TurnOperation> decode(byte[] encoded) {
+        return OperationType.decode(encoded)
+                .filter(operation -> !operation.hasPoll() && !operation.hasStep())
+                .map(operation -> new TurnOperation(
+                        encoded, operation, OperationType.of(operation).keys().apply(operation), sessionOf(operation)));
+    }
+
+    private static @Nullable SessionRecord sessionOf(Operation operation) {
+        return !operation.hasSession() || operation.hasMarker()
+                ? null
+                : SessionRecord.newBuilder()
+                        .setStamp(operation.getSession())
+                        .setKeysChecksum(Operations.checksum(operation))
+                        .build();
+    }
+
+    /**
+     * The key whose partition keeps the write session, and whose lock orders the attempts of this operation. An earlier
+     * attempt may have run in that partition alone, before a split.
+     */
+    ByteString firstKey() {
+        return keys.isEmpty() ? ByteString.EMPTY : keys.get(0);
+    }
+
+    /** Whether the operation concerns the coordinator itself, and none of the table's keys. */
+    boolean isInternal() {
+        return operation.hasStepWanted()
+                || operation.hasRemoveExpired()
+                || operation.hasCancel()
+                || operation.hasMarker();
+    }
+
+    /** Records everything that the operation declares as needed, and returns whether the turn has all of it. */
+    boolean need(TurnRows rows) {
+        boolean isMet = !operation.hasSlots() || rows.needSlots(SlotRanges.decode(operation.getSlots()));
+        for (var key : keys) {
+            isMet &= rows.needKey(key);
+        }
+        for (var watched : operation.getRedis().getWatchedList()) {
+            isMet &= rows.needWatch(watched);
+        }
+        return session == null ? isMet : isMet & rows.needSession(firstKey(), session);
+    }
+
+    /**
+     * The operation to run. Only a key's partition knows its history, so it has compared the key when it locked it. That
+     * leaves the version to compare, which may have changed in this turn or by expiry.
+     *
+     * @param hasChanged whether a key has changed before its lock, or has been written in this turn
+     */
+    Operation withComparedWatches(Predicate<WatchedKey> hasChanged) {
+        if (operation.getRedis().getWatchedCount() == 0) {
+            return operation;
+        }
+        var request = operation.getRedis().toBuilder().clearWatched();
+        for (var watched : operation.getRedis().getWatchedList()) {
+            long impossibleVersion = -1;
+            request.addWatched(WatchedKey.newBuilder()
+                    .setKey(watched.getKey())
+                    .setVersion(hasChanged.test(watched) ? impossibleVersion : watched.getVersion()));
+        }
+        return operation.toBuilder().setRedis(request).build();
+    }
+
+    /** Whether a change of this operation must be rejected if the disk of its partition is nearly full. */
+    boolean addsData(Change change) {
+        boolean writesValue = change.getKind() == Change.Kind.SET
+                || change.getFieldsList().stream().anyMatch(HashField::hasValue);
+        return writesValue
+                && (Operations.adds(operation)
+                        || operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript));
+    }
+}

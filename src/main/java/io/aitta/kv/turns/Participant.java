@@ -1,0 +1,195 @@
+package io.aitta.kv.turns;
+
+import io.aitta.common.Invariant;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.turns.TurnMessage.SendStep;
+import io.aitta.proto.record.v1.Step;
+import io.aitta.proto.record.v1.StepOutcome;
+import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.record.v1.TurnWrites;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the coordinator's primary knows about one partition, from turn to turn. A partition has one Step in flight, so
+ * responses need no ordering. Every Step carries the partition's write set until one is acknowledged (rule 4).
+ */
+final class Participant {
+
+    /**
+     * Requests that need a partition go without it until it responds again.
+     *
+     * @param why completes the sentence "partition 3 is unavailable: "
+     */
+    record Outage(long sinceNanos, String why) {}
+
+    /** The least time for which a turn waits for a response. It covers a primary transfer, but not an election. */
+    static final long MIN_WAIT_NANOS = 300_000_000;
+
+    private static final long MAX_WAIT_NANOS = 2_000_000_000;
+
+    /** The pause after a failure. It grows with the length of an outage, up to {@link #MAX_PAUSE_NANOS}. */
+    static final long MIN_PAUSE_NANOS = 20_000_000;
+
+    private static final long MAX_PAUSE_NANOS = 250_000_000;
+
+    private static final long NO_LOCKS = -1;
+
+    final int id;
+
+    /** The newest write set, until the partition has acknowledged it. */
+    private @Nullable TurnWrites writes;
+
+    /**
+     * The counter of the newest turn whose locks the partition may hold; 0 for a turn of an earlier term. Invariant:
+     * not {@link #NO_LOCKS} while there are {@link #writes}.
+     */
+    private long lockedIn = NO_LOCKS;
+
+    /** The locks that the current turn waits for, as a Step without a turn and a write set. */
+    private @Nullable Step wanted;
+
+    private @Nullable SendStep inFlight;
+    private long sentNanos;
+    private OptionalLong pausedUntilNanos = OptionalLong.empty();
+    private long roundTripNanos;
+
+    /** Why the last Step has failed; null if it has not. */
+    private @Nullable String failure;
+
+    private @Nullable Outage outage;
+
+    Participant(int id) {
+        this.id = id;
+    }
+
+    void want(Step locks) {
+        Invariant.check(wanted == null, "a turn asks for locks while it waits for others");
+        wanted = locks;
+    }
+
+    /** Takes the write set of a committed turn. */
+    void owe(TurnWrites committed, long counter) {
+        Invariant.check(writes == null, "a partition has granted locks without acknowledging its write set");
+        writes = committed;
+        mayHoldLocksOf(counter);
+    }
+
+    void mayHoldLocksOf(long counter) {
+        lockedIn = Math.max(lockedIn, counter);
+    }
+
+    boolean hasUnacknowledgedWrites() {
+        return writes != null;
+    }
+
+    /** Whether a Step is in flight or due, now or after a pause. */
+    boolean isBusy(Turn turn) {
+        return inFlight != null || wanted != null || mustRelease(turn);
+    }
+
+    private boolean mustRelease(Turn turn) {
+        return lockedIn != NO_LOCKS && lockedIn < turn.getCounter();
+    }
+
+    /** The Step to send now, if any. A Step without keys only releases the locks of earlier turns (rule 3). */
+    Optional<SendStep> nextStep(Turn turn, long nowNanos) {
+        if (inFlight != null || !isBusy(turn) || pausedUntilNanos.orElse(nowNanos) - nowNanos > 0) {
+            return Optional.empty();
+        }
+        var step = wanted == null ? Step.newBuilder() : wanted.toBuilder();
+        if (wanted != null) {
+            mayHoldLocksOf(turn.getCounter());
+        }
+        if (writes != null) {
+            step.setWrites(writes);
+        }
+        pausedUntilNanos = OptionalLong.empty();
+        sentNanos = nowNanos;
+        inFlight = new SendStep(id, step.setTurn(turn).build());
+        return Optional.of(inFlight);
+    }
+
+    /**
+     * Handles the response to the Step in flight.
+     *
+     * @param slots what the partition owns according to the topology; null if the topology lacks the partition
+     * @return whether the response grants the locks that the current turn waits for
+     */
+    boolean onOutcome(SendStep sent, StepOutcome outcome, Turn turn, @Nullable SlotRange slots, long nowNanos) {
+        if (outcome.getStatus() == StepOutcome.Status.FENCED) {
+            onFailure(
+                    sent,
+                    "it follows a coordinator of term " + outcome.getTurn().getTerm() + ", and this one has term "
+                            + turn.getTerm(),
+                    nowNanos);
+            return false;
+        }
+        endAttempt(sent);
+        failure = null;
+        roundTripNanos = nowNanos - sentNanos;
+        var step = sent.step();
+        if (writes != null && step.hasWrites() && step.getWrites().getTurn().equals(writes.getTurn())) {
+            writes = null;
+        }
+        boolean isForWanted =
+                wanted != null && asksForLocks(step) && step.getTurn().equals(turn);
+        if (isForWanted && outcome.getStatus() == StepOutcome.Status.MOVED
+                || outage != null && !SlotRanges.decode(outcome.getSlots()).equals(slots)) {
+            // The partition stays marked as locked, so Steps without keys find out when the split is complete.
+            markDown("it is being split", nowNanos);
+            pause(nowNanos);
+            return false;
+        }
+        outage = null;
+        if (lockedIn < step.getTurn().getCounter()) {
+            lockedIn = NO_LOCKS;
+        }
+        boolean grants = isForWanted && outcome.getStatus() == StepOutcome.Status.GRANTED;
+        if (grants) {
+            wanted = null;
+        }
+        return grants;
+    }
+
+    private static boolean asksForLocks(Step step) {
+        return step.getKeysCount() > 0 || step.hasAll() || step.getWatchedCount() > 0 || step.getSessionsCount() > 0;
+    }
+
+    void onFailure(TurnMessage sent, String why, long nowNanos) {
+        endAttempt(sent);
+        failure = why;
+        pause(nowNanos);
+    }
+
+    private void endAttempt(TurnMessage sent) {
+        Invariant.check(sent == inFlight, "a Step that is not in flight gets a response");
+        inFlight = null;
+    }
+
+    private void pause(long nowNanos) {
+        long downNanos = outage == null ? 0 : nowNanos - outage.sinceNanos;
+        pausedUntilNanos =
+                OptionalLong.of(nowNanos + Math.max(MIN_PAUSE_NANOS, Math.min(downNanos / 10, MAX_PAUSE_NANOS)));
+    }
+
+    /** How long a turn waits for this partition. A partition that is always slow or distant gets more time. */
+    long waitNanos() {
+        return Math.max(MIN_WAIT_NANOS, Math.min(3 * roundTripNanos, MAX_WAIT_NANOS));
+    }
+
+    /** Stops waiting for locks. The outage ends when the partition acknowledges a Step. */
+    void markDown(String why, long nowNanos) {
+        wanted = null;
+        mayHoldLocksOf(0);
+        outage = new Outage(outage == null ? nowNanos : outage.sinceNanos, why);
+    }
+
+    /** Null unless the partition is down. */
+    @Nullable
+    Outage outage() {
+        return outage == null || failure == null ? outage : new Outage(outage.sinceNanos, failure);
+    }
+}

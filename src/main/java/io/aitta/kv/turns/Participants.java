@@ -1,0 +1,100 @@
+package io.aitta.kv.turns;
+
+import io.aitta.common.SlotMap;
+import io.aitta.kv.turns.TurnMessage.SendStep;
+import io.aitta.kv.turns.TurnMessage.Stepped;
+import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.record.v1.TurnWrites;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * The partitions of a table, as the coordinator's primary sees them during its term. It numbers the turns. There is
+ * always a current turn, which may have no operations yet: its Steps release the locks of the turns before it.
+ *
+ * <p>Invariant: the current turn ends only when its log entry is committed. Otherwise a Step of the next turn could
+ * release locks whose write set is still to come. Not thread-safe.
+ */
+public final class Participants {
+
+    private final Map<Integer, Participant> byId = new TreeMap<>();
+    private final Supplier<SlotMap> topology;
+
+    private Turn turn;
+
+    /** Whether an outage has ended since the last {@link #takeRecovery}. */
+    private boolean hasRecovery;
+
+    /**
+     * @param topology the table's partitions as the node knows them now
+     * @param stored the write sets that earlier primaries have stored, by partition
+     */
+    public Participants(long term, Supplier<SlotMap> topology, Map<Integer, TurnWrites> stored) {
+        this.topology = topology;
+        turn = Turn.newBuilder().setTerm(term).setCounter(1).build();
+        stored.forEach((partition, writes) -> of(partition).owe(writes, 0));
+    }
+
+    Participant of(int partition) {
+        return byId.computeIfAbsent(partition, Participant::new);
+    }
+
+    SlotMap slotMap() {
+        return topology.get();
+    }
+
+    public Turn turn() {
+        return turn;
+    }
+
+    /** Begins the next turn, now that the current turn is committed with these write sets. */
+    public void committed(Map<Integer, TurnWrites> writeSets) {
+        writeSets.forEach((partition, writes) -> of(partition).owe(writes, turn.getCounter()));
+        turn = turn.toBuilder().setCounter(turn.getCounter() + 1).build();
+    }
+
+    /** Handles a partition's request for a Step. Its locks may be those of an earlier primary's unfinished turn. */
+    public void onStepWanted(int partition) {
+        of(partition).mayHoldLocksOf(0);
+    }
+
+    /** Adds the Steps that are due to {@code messages}. */
+    public void addSteps(List<TurnMessage> messages, long nowNanos) {
+        for (var participant : byId.values()) {
+            participant.nextStep(turn, nowNanos).ifPresent(messages::add);
+        }
+    }
+
+    /** Returns whether the response grants the locks that the current turn waits for. */
+    public boolean onStepped(Stepped response, long nowNanos) {
+        int partition = response.request().partition();
+        var participant = of(partition);
+        boolean wasDown = participant.outage() != null;
+        var slots = wasDown ? slotMap().ranges().get(partition) : null;
+        boolean grants = participant.onOutcome(response.request(), response.outcome(), turn, slots, nowNanos);
+        hasRecovery |= wasDown && participant.outage() == null;
+        return grants;
+    }
+
+    public void onFailure(SendStep step, String why, long nowNanos) {
+        of(step.partition()).onFailure(step, why, nowNanos);
+    }
+
+    /** Whether a partition that was down has responded since the last call. */
+    public boolean takeRecovery() {
+        boolean result = hasRecovery;
+        hasRecovery = false;
+        return result;
+    }
+
+    public boolean hasUnacknowledgedWrites(int partition) {
+        return of(partition).hasUnacknowledgedWrites();
+    }
+
+    /** Whether some partition has a Step in flight, or needs one. */
+    public boolean isBusy() {
+        return byId.values().stream().anyMatch(participant -> participant.isBusy(turn));
+    }
+}

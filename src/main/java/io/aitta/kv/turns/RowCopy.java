@@ -1,0 +1,105 @@
+package io.aitta.kv.turns;
+
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.TreeMap;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows that a turn has received from the partitions, and which absences it knows. The rows are locked, so they
+ * stay valid until the turn ends. Not thread-safe.
+ */
+final class RowCopy {
+
+    /** The result of {@link #get} for a row that is known not to exist. Compare it by identity. */
+    static final byte[] ABSENT = new byte[0];
+
+    private static final Comparator<byte[]> ORDER = Arrays::compareUnsigned;
+
+    /** The heap that a row takes beyond its key and its value: a tree entry and two array headers. */
+    private static final int ROW_OVERHEAD = 80;
+
+    /** How far a visit has come. */
+    sealed interface Visit {
+        /** @param isStopped whether the visitor has stopped the iteration before the end of the range */
+        record Ended(boolean isStopped) implements Visit {}
+
+        /** The visitor wants more, and the rows from {@code from} to {@code to} are not all known. */
+        record Missing(byte[] from, byte[] to) implements Visit {}
+    }
+
+    /** Rows, or {@link #ABSENT}. */
+    private final TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
+
+    /** The ranges of which all rows are known, from key (inclusive) to value (exclusive). They never touch. */
+    private final TreeMap<byte[], byte[]> ranges = new TreeMap<>(ORDER);
+
+    private long heapBytes;
+
+    void put(byte[] key, byte[] rowOrAbsent) {
+        if (rows.put(key, rowOrAbsent) == null) {
+            heapBytes += key.length + rowOrAbsent.length + ROW_OVERHEAD;
+        }
+    }
+
+    /** Records that all rows of a range have been {@linkplain #put put}. */
+    void complete(byte[] from, byte[] to) {
+        var before = ranges.floorEntry(from);
+        byte[] start = before != null && ORDER.compare(before.getValue(), from) >= 0 ? before.getKey() : from;
+        var merged = ranges.subMap(start, true, to, true);
+        byte[] end = merged.isEmpty() ? to : later(to, merged.lastEntry().getValue());
+        merged.clear();
+        ranges.put(start, end);
+        heapBytes += from.length + to.length + ROW_OVERHEAD;
+    }
+
+    /** The row, {@link #ABSENT}, or null if that is not known. */
+    byte @Nullable [] get(byte[] key) {
+        byte[] row = rows.get(key);
+        if (row != null) {
+            return row;
+        }
+        var range = ranges.floorEntry(key);
+        return range != null && ORDER.compare(key, range.getValue()) < 0 ? ABSENT : null;
+    }
+
+    /** Visits the rows of a range as far as they are known without a gap. */
+    Visit visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+        if (ORDER.compare(from, to) >= 0) {
+            return new Visit.Ended(false);
+        }
+        var range = reverse ? ranges.lowerEntry(to) : ranges.floorEntry(from);
+        if (range == null || (reverse ? ORDER.compare(range.getValue(), to) < 0 : !isBefore(from, range.getValue()))) {
+            return new Visit.Missing(from, to);
+        }
+        byte[] knownFrom = later(from, range.getKey());
+        byte[] knownTo = isBefore(to, range.getValue()) ? to : range.getValue();
+        var known = rows.subMap(knownFrom, true, knownTo, false);
+        for (var row : (reverse ? known.descendingMap() : known).entrySet()) {
+            if (row.getValue() != ABSENT && !visitor.test(row.getKey(), row.getValue())) {
+                return new Visit.Ended(true);
+            }
+        }
+        if (isBefore(from, knownFrom)) {
+            return new Visit.Missing(from, knownFrom);
+        }
+        return isBefore(knownTo, to) ? new Visit.Missing(knownTo, to) : new Visit.Ended(false);
+    }
+
+    int size() {
+        return rows.size();
+    }
+
+    long heapBytes() {
+        return heapBytes;
+    }
+
+    private static boolean isBefore(byte[] one, byte[] other) {
+        return ORDER.compare(one, other) < 0;
+    }
+
+    private static byte[] later(byte[] one, byte[] other) {
+        return isBefore(one, other) ? other : one;
+    }
+}

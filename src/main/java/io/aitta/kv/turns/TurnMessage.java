@@ -1,0 +1,48 @@
+package io.aitta.kv.turns;
+
+import io.aitta.proto.record.v1.Rows;
+import io.aitta.proto.record.v1.RowsRequest;
+import io.aitta.proto.record.v1.Step;
+import io.aitta.proto.record.v1.StepOutcome;
+
+/**
+ * A request from the coordinator to a partition of its table. The caller must report exactly one {@link Response} for
+ * each, a failure at the latest when {@link #timeoutNanos} has passed. Requests are idempotent.
+ */
+public sealed interface TurnMessage {
+
+    /** The time for a request without a large write set. */
+    long TIMEOUT_NANOS = 2_000_000_000L;
+
+    /** The partition's number within the table. */
+    int partition();
+
+    default long timeoutNanos() {
+        return TIMEOUT_NANOS;
+    }
+
+    /** For the partition's primary, as an operation without a write session. */
+    record SendStep(int partition, Step step) implements TurnMessage {
+        /** Allows for a network that carries only one megabyte a second. */
+        @Override
+        public long timeoutNanos() {
+            return TIMEOUT_NANOS + 1_000L * step.getSerializedSize();
+        }
+    }
+
+    /** For any replica that has applied the log up to {@code index}, the entry with the turn's newest locks. */
+    record ReadRows(int partition, long index, RowsRequest rows) implements TurnMessage {}
+
+    /** What has become of a request. Requests are compared by identity. */
+    sealed interface Response {
+        TurnMessage request();
+    }
+
+    /** @param index the committed log entry that has the Step's effects */
+    record Stepped(SendStep request, StepOutcome outcome, long index) implements Response {}
+
+    record RowsRead(ReadRows request, Rows rows) implements Response {}
+
+    /** The request was rejected, or its outcome is unknown. */
+    record Failed(TurnMessage request, String why) implements Response {}
+}

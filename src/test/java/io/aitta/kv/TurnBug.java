@@ -1,0 +1,51 @@
+package io.aitta.kv;
+
+/** The faults that {@link TurnSimulationTest} must find. The simulator plants them around the real classes. */
+enum TurnBug {
+    NONE,
+
+    // ---- the six rules of the protocol ---------------------------------------------------------------------------
+
+    /** A partition accepts the Step of an earlier turn. */
+    NO_FENCE,
+    /** A partition applies a write set whose locks it no longer holds. */
+    WRITE_SET_TWICE,
+    /** Only the first Step after a commit has the write set. */
+    WRITE_SET_SENT_ONCE,
+    READ_IGNORES_LOCK,
+    WRITE_IGNORES_LOCK,
+    /** A turn without changes is answered before its commit. */
+    READ_ONLY_SKIPS_COMMIT,
+    /** A partition releases its locks instead of asking the coordinator. */
+    UNLOCK_BY_TIMEOUT,
+
+    // ---- the cases around them -----------------------------------------------------------------------------------
+
+    /** A new primary of the coordinator finds no stored write sets. */
+    WRITE_SET_NOT_STORED,
+    /** A partition never asks for a Step, so the locks of an unfinished turn stay. */
+    PARTITION_NEVER_ASKS,
+    /** A write that is set aside at a lock does not hold up the later writes of its connection. */
+    LOCKED_WRITE_IS_OVERTAKEN,
+    /** The same at the coordinator, for a write that needs a partition which is down. */
+    SET_ASIDE_WRITE_IS_OVERTAKEN,
+    /** Rows are read from a replica that has not applied the locks. */
+    ROWS_FROM_LAGGING_REPLICA,
+    /** A further Step of a turn returns the rows of undeclared keys, but does not lock them. */
+    UNDECLARED_KEY_IS_NOT_LOCKED,
+    /** WATCH compares only versions, and misses a key that was created and removed. */
+    WATCH_IGNORES_HISTORY,
+    /** The coordinator does not learn the partitions' revisions. */
+    REVISION_IS_NOT_REPORTED,
+    /** A write set does not raise its partition's time. */
+    TIME_IS_NOT_RAISED,
+    /** The coordinator does not find a client's earlier attempt in the partition of its first key. */
+    SESSION_IS_NOT_CONSULTED,
+    /** A replica serves a session read of a key that it still has locked. */
+    SESSION_READ_IGNORES_LOCK,
+    /** A turn waits for a partition that is down. */
+    TURN_WAITS_FOR_EVER,
+    LOCK_SPANS_SPLIT,
+    EXPIRY_IGNORES_LOCK,
+    FULL_DISK_REJECTS_WRITE_SET
+}

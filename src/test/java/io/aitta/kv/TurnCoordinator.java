@@ -1,0 +1,246 @@
+package io.aitta.kv;
+
+import static io.aitta.kv.TurnWorld.MILLI;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Evaluator.Request;
+import io.aitta.kv.TurnPartition.Reply;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.kv.turns.StoredWriteSets;
+import io.aitta.kv.turns.TurnMessage;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.StepOutcome;
+import io.aitta.proto.record.v1.Turn;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** The coordinator's Raft group in a {@link TurnWorld}. A deposed primary keeps running for a while, but cannot commit. */
+final class TurnCoordinator {
+
+    /** The time limit of an operation, and the longest wait for a partition after it. */
+    private static final long MAX_TURN_NANOS = 10_000 * MILLI;
+
+    private record Queued(Request request, Reply reply) {}
+
+    private final TurnWorld world;
+    private final List<Primary> running = new ArrayList<>();
+    private final Set<Map.Entry<Integer, Turn>> sentWriteSets = new HashSet<>();
+    private Primary current;
+
+    TurnCoordinator(TurnWorld world) {
+        this.world = world;
+        current = new Primary(1, new MemoryState());
+    }
+
+    /** Hands a request to the primary, or sometimes to a deposed one. */
+    void write(Request request, Reply reply) {
+        var primary = world.chance(0.5) ? current : world.pick(running);
+        boolean overtakes = world.bug == TurnBug.SET_ASIDE_WRITE_IS_OVERTAKEN;
+        primary.queue.add(new Queued(overtakes ? TurnClient.asSeparateConnections(request) : request, reply));
+        primary.proceed();
+    }
+
+    void failOver() {
+        world.count("the coordinator fails over");
+        var deposed = current;
+        var store = new MemoryState();
+        store.rows.putAll(deposed.store.rows);
+        store.applied.mergeFrom(deposed.store.applied.build());
+        if (deposed.uncommitted != null && world.random.nextBoolean()) {
+            TurnPartition.apply(EffectsCodec.decode(deposed.uncommitted), store);
+        }
+        if (world.bug == TurnBug.WRITE_SET_NOT_STORED) {
+            store.rows.keySet().removeIf(key -> RowLayout.typeOf(key) == RowLayout.VALUE);
+        }
+        current = new Primary(deposed.term + 1, store);
+        world.after(world.random.nextInt(2_000) * MILLI, () -> running.remove(deposed));
+    }
+
+    boolean isAtRest() {
+        return current.coordinator.isIdle()
+                && !current.coordinator.isBusy()
+                && StoredWriteSets.read(current.store).isEmpty()
+                && current.memory.usedBytes() == 0;
+    }
+
+    private final class Primary {
+        final long term;
+        final MemoryState store;
+        final WorkMemory memory = new WorkMemory(Long.MAX_VALUE);
+        final Coordinator coordinator;
+        final long skewMillis = world.randomSkewMillis();
+        final List<Queued> queue = new ArrayList<>();
+
+        /** The requests of the current turn are the first ones of the queue. */
+        int taken;
+
+        long begunNanos;
+        byte[] uncommitted;
+
+        Primary(long term, MemoryState store) {
+            this.term = term;
+            this.store = store;
+            LongSupplier clock = () -> world.bug == TurnBug.TURN_WAITS_FOR_EVER && isEvaluating()
+                    ? begunNanos + (world.nanos - begunNanos) / 50
+                    : world.nanos;
+            coordinator = new EvaluatorBuilder(store, store.applied.build())
+                    .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, clock))
+                    .sharing(memory)
+                    .coordinator(term, () -> world.slotMap);
+            running.add(this);
+            world.after(0, this::tick);
+        }
+
+        private boolean isEvaluating() {
+            return taken > 0 && uncommitted == null;
+        }
+
+        private void tick() {
+            if (running.contains(this)) {
+                assertThat(isEvaluating() ? world.nanos - begunNanos : 0)
+                        .as("the time of a turn")
+                        .isLessThan(MAX_TURN_NANOS);
+                if (queue.isEmpty() && coordinator.hasObsoleteWriteSets() && world.chance(0.1)) {
+                    queue.add(new Queued(
+                            new Request(null, List.of(Operations.removeExpired(1))), (outcomes, index) -> {}));
+                }
+                proceed();
+                world.after(Coordinator.TICK_NANOS, this::tick);
+            }
+        }
+
+        void proceed() {
+            if (!running.contains(this)) {
+                return;
+            }
+            if (coordinator.isIdle() && !queue.isEmpty()) {
+                taken = queue.size();
+                begunNanos = world.nanos;
+                var requests = queue.stream().map(Queued::request).toList();
+                coordinator.begin(requests, world.wallMicros(skewMillis), world.pick(List.of(2_000, 500_000)), 20);
+            }
+            coordinator.proceed(world.wallMicros(skewMillis)).forEach(this::send);
+            if (coordinator.isEvaluated() && world.hasFaults && world.chance(0.02)) {
+                world.count("a turn is aborted");
+                coordinator.abort();
+                taken = 0;
+            } else if (coordinator.isEvaluated()) {
+                append(coordinator.finish());
+            }
+        }
+
+        private void append(Evaluator.Result result) {
+            assertThat(result.bugs()).isEmpty();
+            uncommitted = result.entry();
+            var answered = queue.subList(0, result.responses().size());
+            var requests = List.copyOf(answered);
+            answered.clear();
+            Runnable respond = () -> {
+                for (int i = 0; i < requests.size(); i++) {
+                    var reply = requests.get(i).reply;
+                    var outcomes = result.responses().get(i).stream()
+                            .map(bytes -> store.parse(Outcome.parser(), bytes))
+                            .toList();
+                    world.send(() -> reply.accept(outcomes, 0));
+                }
+            };
+            if (world.bug == TurnBug.READ_ONLY_SKIPS_COMMIT && onlyReads(requests)) {
+                respond.run();
+            }
+            world.after(world.delayNanos(), () -> {
+                if (current == this) {
+                    TurnPartition.apply(EffectsCodec.decode(uncommitted), store);
+                    uncommitted = null;
+                    taken = 0;
+                    var turn = coordinator.applied();
+                    world.count(turn.roundTrips() > 1 ? "a turn fetches more" : "a turn takes one round trip");
+                    respond.run();
+                    proceed();
+                }
+            });
+        }
+
+        private boolean onlyReads(List<Queued> requests) {
+            return requests.stream()
+                    .flatMap(queued -> queued.request.operations().stream())
+                    .map(bytes -> store.parse(Operation.parser(), bytes))
+                    .allMatch(operation -> !operation.hasDeleteRange()
+                            && operation.getRedis().getCommandsList().stream()
+                                    .allMatch(command -> command.getArguments(0)
+                                            .toStringUtf8()
+                                            .equals("lrange")));
+        }
+
+        /** Sends a message, and passes on its first response, or a failure after the timeout. */
+        private void send(TurnMessage message) {
+            boolean[] isAnswered = {false};
+            Consumer<TurnMessage.Response> respond = response -> {
+                if (!isAnswered[0] && running.contains(this)) {
+                    isAnswered[0] = true;
+                    coordinator.onResponse(response);
+                    proceed();
+                }
+            };
+            Runnable fail = () -> respond.accept(new TurnMessage.Failed(message, "no response"));
+            // Usually the transport notices a loss before the timeout.
+            world.after(world.chance(0.3) ? message.timeoutNanos() : (5 + world.random.nextInt(300)) * MILLI, fail);
+            if (message instanceof TurnMessage.SendStep step) {
+                sendStep(step, respond);
+            } else if (message instanceof TurnMessage.ReadRows read) {
+                world.send(() -> world.partitions
+                        .get(read.partition())
+                        .rows(read)
+                        .ifPresent(rows -> world.send(() -> respond.accept(new TurnMessage.RowsRead(read, rows)))));
+            }
+        }
+
+        private void sendStep(TurnMessage.SendStep message, Consumer<TurnMessage.Response> respond) {
+            var step = message.step();
+            world.trace(
+                    () -> "Step " + term + "." + step.getTurn().getCounter() + " to " + message.partition() + " locks "
+                            + (step.hasAll()
+                                    ? "all"
+                                    : step.getKeysList().stream()
+                                            .map(ByteString::toStringUtf8)
+                                            .toList()));
+            boolean dropsWrites = world.bug == TurnBug.WRITE_SET_SENT_ONCE
+                    && !sentWriteSets.add(
+                            Map.entry(message.partition(), step.getWrites().getTurn()));
+            var sent = dropsWrites ? step.toBuilder().clearWrites().build() : step;
+            world.send(() -> Optional.ofNullable(world.partitions.get(message.partition()))
+                    .ifPresent(partition -> partition.step(sent, (outcomes, index) -> {
+                        assertThat(outcomes.get(0).hasStep()).as("%s", outcomes).isTrue();
+                        world.count("a Step is " + outcomes.get(0).getStep().getStatus());
+                        respond.accept(new TurnMessage.Stepped(
+                                message, plantIn(outcomes.get(0).getStep()), index));
+                    })));
+        }
+
+        private StepOutcome plantIn(StepOutcome outcome) {
+            var planted = outcome.toBuilder();
+            switch (world.bug) {
+                case WATCH_IGNORES_HISTORY ->
+                    planted.clearChanged().addAllChanged(Collections.nCopies(outcome.getChangedCount(), false));
+                case REVISION_IS_NOT_REPORTED -> planted.clearRevision();
+                case SESSION_IS_NOT_CONSULTED ->
+                    planted.clearKnownOutcomes()
+                            .addAllKnownOutcomes(
+                                    Collections.nCopies(outcome.getKnownOutcomesCount(), ByteString.EMPTY));
+                default -> {}
+            }
+            return planted.build();
+        }
+    }
+}

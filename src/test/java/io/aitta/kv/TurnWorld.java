@@ -1,0 +1,197 @@
+package io.aitta.kv;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.common.Invariant;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/**
+ * A table with a real {@link Coordinator} and a real {@link Evaluator} for each partition, in virtual time. Messages are
+ * lost, repeated and delayed. Primaries fail over, and a deposed coordinator keeps running. Partitions go down, split,
+ * fill their disks, have cold rows and lagging replicas, and their clocks differ. A Raft group is reduced to a log that
+ * commits after a delay; {@code ShellSimulationTest} has real replicas.
+ */
+final class TurnWorld {
+    static final long MILLI = 1_000_000;
+    static final int KEYS = 6;
+
+    private static final long START_MICROS = 1_700_000_000_000_000L;
+    private static final int CLIENTS = 5;
+
+    private record Event(long atNanos, long number, Runnable action) {}
+
+    final Random random;
+    final TurnBug bug;
+    final Map<Integer, TurnPartition> partitions = new TreeMap<>();
+    final TurnCoordinator coordinator;
+    final List<TurnHistory.Call> calls = new ArrayList<>();
+
+    /** How often something has happened, so that a test can tell that the simulation gets there. */
+    final Map<String, Integer> counts = new TreeMap<>();
+
+    /** The slots in the topology, which is ahead of the partitions during a split. */
+    private final Map<Integer, SlotRange> topology = new TreeMap<>();
+
+    /** The topology as the nodes know it, after a delay. */
+    SlotMap slotMap;
+
+    boolean hasFaults = true;
+    long nanos;
+
+    private final PriorityQueue<Event> events =
+            new PriorityQueue<>(Comparator.comparingLong(Event::atNanos).thenComparingLong(Event::number));
+    private final boolean isVerbose;
+    private final double lossRate;
+    private final double delayRate;
+    private final int faultPauseMillis;
+    private long eventCount;
+
+    TurnWorld(long seed, TurnBug bug, boolean isVerbose) {
+        this.random = new Random(new SplittableRandom(seed).nextLong());
+        this.bug = bug;
+        this.isVerbose = isVerbose;
+        lossRate = pick(List.of(0.0, 0.01, 0.04));
+        delayRate = pick(List.of(0.01, 0.05, 0.2));
+        faultPauseMillis = pick(List.of(100, 400, 1500));
+        int count = 2 + random.nextInt(2);
+        for (int id = 0; id < count; id++) {
+            topology.put(id, SlotRange.evenPart(id, count));
+            partitions.put(id, new TurnPartition(this, id, topology.get(id)));
+        }
+        slotMap = new SlotMap(topology);
+        coordinator = new TurnCoordinator(this);
+    }
+
+    /** Runs the clients to their end, and checks what they have seen. */
+    Map<String, Integer> run() {
+        var clients = IntStream.range(0, CLIENTS)
+                .mapToObj(id -> new TurnClient(this, id))
+                .toList();
+        clients.forEach(client -> client.start(30));
+        injectFaults();
+        BooleanSupplier areDone = () -> clients.stream().allMatch(TurnClient::isDone);
+        runUntil(areDone, 12_000);
+        hasFaults = false;
+        assertThat(runUntil(areDone, 120_000))
+                .as("all transactions end once the faults stop")
+                .isTrue();
+        assertThat(runUntil(this::isAtRest, 30_000))
+                .as("all locks and write sets are gone")
+                .isTrue();
+        clients.get(0).readAllKeys();
+        assertThat(runUntil(areDone, 30_000)).as("all keys can be read").isTrue();
+        TurnHistory.check(calls, KEYS);
+        return counts;
+    }
+
+    private boolean isAtRest() {
+        return coordinator.isAtRest() && partitions.values().stream().allMatch(TurnPartition::isAtRest);
+    }
+
+    private boolean runUntil(BooleanSupplier condition, long maxMillis) {
+        long endNanos = nanos + maxMillis * MILLI;
+        while (!condition.getAsBoolean() && nanos < endNanos) {
+            var event = events.remove();
+            nanos = event.atNanos;
+            try {
+                event.action.run();
+            } catch (Invariant.Broken broken) {
+                throw new AssertionError(broken.getMessage(), broken);
+            }
+        }
+        return condition.getAsBoolean();
+    }
+
+    // ---- faults -------------------------------------------------------------------------------------------------
+
+    private void injectFaults() {
+        after(random.nextInt(2 * faultPauseMillis) * MILLI, () -> {
+            if (hasFaults) {
+                injectFault(pick(List.copyOf(partitions.values())));
+                injectFaults();
+            }
+        });
+    }
+
+    private void injectFault(TurnPartition partition) {
+        switch (random.nextInt(10)) {
+            case 0, 1, 2 -> coordinator.failOver();
+            case 3, 4, 5 -> partition.failOver(random.nextInt(100) * MILLI);
+            case 6 -> partition.failOver(random.nextInt(chance(0.05) ? 14_000 : 600) * MILLI);
+            case 7 -> partition.fillDisk(random.nextInt(200) * MILLI);
+            default -> split(partition);
+        }
+    }
+
+    private void split(TurnPartition parent) {
+        var slots = topology.get(parent.id);
+        if (topology.size() < 7 && parent.slots().equals(slots) && slots.lastBucket() > slots.firstBucket()) {
+            int child = topology.size();
+            int middle = (slots.firstBucket() + slots.lastBucket()) / 2;
+            topology.put(parent.id, SlotRange.ofBuckets(slots.firstBucket(), middle));
+            topology.put(child, SlotRange.ofBuckets(middle + 1, slots.lastBucket()));
+            after(delayNanos(), () -> slotMap = new SlotMap(topology));
+            var departing = topology.get(child);
+            after(delayNanos(), () -> parent.split(child, departing));
+        }
+    }
+
+    // ---- the network and the clocks -----------------------------------------------------------------------------
+
+    void after(long delayNanos, Runnable action) {
+        events.add(new Event(nanos + delayNanos, eventCount++, action));
+    }
+
+    /** Delivers a message never, once or twice. */
+    void send(Runnable delivery) {
+        if (!(hasFaults && chance(lossRate))) {
+            after(delayNanos(), delivery);
+        }
+        if (hasFaults && chance(0.03)) {
+            after(random.nextInt(500) * MILLI, delivery);
+        }
+    }
+
+    long delayNanos() {
+        return 1 + random.nextLong(hasFaults && chance(delayRate) ? 250 * MILLI : MILLI);
+    }
+
+    long wallMicros(long skewMillis) {
+        return START_MICROS + nanos / 1_000 + skewMillis * 1_000;
+    }
+
+    long randomSkewMillis() {
+        return random.nextInt(200);
+    }
+
+    boolean chance(double probability) {
+        return random.nextDouble() < probability;
+    }
+
+    <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    void count(String what) {
+        counts.merge(what, 1, Integer::sum);
+        trace(() -> what);
+    }
+
+    void trace(Supplier<String> line) {
+        if (isVerbose) {
+            System.out.println(nanos / 1000 + " " + line.get());
+        }
+    }
+}

@@ -1,5 +1,9 @@
 package io.aitta.kv;
 
+import io.aitta.kv.redis.json.JsonArrays;
+import io.aitta.kv.redis.json.JsonScalars;
+import io.aitta.kv.redis.json.JsonWrites;
+import io.aitta.kv.redis.json.JsonReads;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
@@ -85,6 +89,10 @@ public final class DataCommands {
         HashCommands.register(REGISTRY);
         FieldExpiryCommands.register(REGISTRY);
         ArrayCommands.register(REGISTRY);
+        JsonReads.register(REGISTRY.since(Feature.JSON));
+        JsonWrites.register(REGISTRY.since(Feature.JSON));
+        JsonScalars.register(REGISTRY.since(Feature.JSON));
+        JsonArrays.register(REGISTRY.since(Feature.JSON));
     }
 
     private DataCommands() {}

@@ -155,9 +155,9 @@ final class WriteSet {
 
     /**
      * Saves log space by clearing the metadata of the previous change, if the current operation made that change to the
-     * same collection. An operation's changes are applied together, so only the last metadata matters. Strings and
-     * hashes are excepted: watchers get a string's length with each change, and a hash's metadata determines its entry
-     * in the expiry index.
+     * same collection. An operation's changes are applied together, so only the last metadata matters. Three types are
+     * excepted: watchers get a string's length with each change, a hash's metadata determines its entry in the expiry
+     * index, and an export needs the metadata of a JSON document to put its text together.
      *
      * @return the number of bytes that were cleared
      */
@@ -167,6 +167,7 @@ final class WriteSet {
         if (previous.getKind() == Change.Kind.FIELDS_CHANGED
                 && previous.getType() != ValueType.VALUE_TYPE_STRING
                 && previous.getType() != ValueType.VALUE_TYPE_HASH
+                && previous.getType() != ValueType.VALUE_TYPE_JSON
                 && !previous.getValue().isEmpty()
                 && previous.getKey().equals(key)) {
             changes.set(last, previous.toBuilder().clearValue().build());

@@ -39,7 +39,7 @@ public final class CommandPlanner {
      * @throws RedisException if the arguments are invalid
      */
     public CommandPlanner(Request request, DataCommand command, List<ByteString> arguments) {
-        this(request, command.with(arguments));
+        this(request, command.inProtocol(command.with(arguments), request.client.protocol == 3));
     }
 
     CommandPlanner(Request request, RedisCommand whole) {

@@ -1,5 +1,11 @@
 package io.aitta.kv.codec;
 
+import io.aitta.kv.json.JsonInput;
+import io.aitta.kv.json.JsonDocument;
+import io.aitta.kv.json.JsonBudget;
+import io.aitta.kv.json.Pieces;
+import java.util.HashMap;
+import java.util.Map;
 import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
@@ -57,6 +63,9 @@ public final class ElementCodec {
     private final ValueType type;
     private final StreamElements stream = new StreamElements();
 
+    /** The rows of a JSON document so far. */
+    private final Map<ByteString, ByteString> pieces = new HashMap<>();
+
     /**
      * The most recently decoded row of a hash that was not a field's value. If the next field has an expiry time, this
      * is the row that holds the time.
@@ -76,12 +85,16 @@ public final class ElementCodec {
     }
 
     /**
-     * Decodes the element that a stream or an array keeps in its metadata; empty if there is no such element. It
-     * belongs after all elements that are decoded from rows.
+     * Decodes the element that a stream or an array keeps in its metadata, or the text of a JSON document, whose
+     * pieces the metadata lists. Empty if there is no such element. The element belongs after all elements that are decoded from rows.
      */
     public Optional<Element> decodeMetadata(ByteString stored) {
         return switch (type) {
             case VALUE_TYPE_STREAM -> Optional.of(StreamElements.state(withoutGeneration(type, stored)));
+            case VALUE_TYPE_JSON ->
+                Optional.of(Element.of(Pieces.join(withoutGeneration(type, stored), pieces)
+                        .orElseThrow(() ->
+                                new IllegalArgumentException("the pieces of a JSON document do not match its header"))));
             case VALUE_TYPE_ARRAY -> ArrayValue.decodeMetadata(withoutGeneration(type, stored));
             default -> Optional.empty();
         };
@@ -94,6 +107,10 @@ public final class ElementCodec {
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name).map(member -> Element.of(member, score(value)));
             case VALUE_TYPE_STREAM -> stream.decode(name, value);
             case VALUE_TYPE_ARRAY -> Optional.of(Element.of(ArrayValue.indexText(name), value));
+            case VALUE_TYPE_JSON -> {
+                pieces.put(name, value);
+                yield Optional.empty();
+            }
             default -> field(name, value);
         };
     }
@@ -128,6 +145,7 @@ public final class ElementCodec {
                         case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
                         case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
                         case VALUE_TYPE_ARRAY -> Optional.of(ArrayValue.indexText(name));
+                        case VALUE_TYPE_JSON -> Optional.empty();
                         default -> HashValue.fieldOf(name);
                     };
             visible.map(HashField.newBuilder()::setName)
@@ -162,6 +180,10 @@ public final class ElementCodec {
             boolean byScore)
             throws Rejected {
         var rows = Elements.open(keys, key, type, 0);
+        if (type == ValueType.VALUE_TYPE_JSON) {
+            var document = new JsonDocument(rows, new JsonBudget(keys::checkTime, keys::hold));
+            return new Page(document.exists() ? List.of(Element.of(document.text())) : List.of(), ByteString.EMPTY);
+        }
         var codec = new ElementCodec(type);
         if (type == VALUE_TYPE_STREAM) {
             codec.stream.skipTo(rows, cursor);
@@ -282,6 +304,13 @@ public final class ElementCodec {
                 elements.forEach(array::load);
                 array.save(event);
             }
+            case VALUE_TYPE_JSON -> {
+                checkArgument(elements.size() == 1, "a JSON document is one element");
+                int maxBytes = rows.keySpace().rows().maxBytes();
+                var budget = JsonBudget.of(rows.keySpace(), maxBytes);
+                var root = JsonInput.parse(elements.get(0).get(0), maxBytes, budget);
+                new JsonDocument(rows, budget).save(root.text(), event);
+            }
             default -> throw new IllegalArgumentException("not a collection type: " + type);
         }
     }
@@ -306,6 +335,7 @@ public final class ElementCodec {
             case VALUE_TYPE_HASH ->
                 HashSummary.of(header.type(), metadata(header)).fields(header.fields());
             case VALUE_TYPE_STREAM -> StreamElements.length(metadata(header));
+            case VALUE_TYPE_JSON -> 1;
             default -> header.fields();
         };
     }

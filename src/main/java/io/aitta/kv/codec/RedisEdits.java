@@ -1,5 +1,6 @@
 package io.aitta.kv.codec;
 
+import io.aitta.kv.json.Pieces;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
@@ -120,6 +121,8 @@ public final class RedisEdits {
                         .filter(element -> !ArrayValue.isValue(element))
                         .forEach(next -> edit.commands.add(Element.of("ARSEEK", key, next.get(1))));
             }
+            case VALUE_TYPE_JSON ->
+                elements.forEach(text -> edit.commands.add(Element.of("JSON.SET", key, "$", text.get(0))));
             case VALUE_TYPE_STREAM -> edit.commands.addAll(StreamEdits.load(key, elements));
             case VALUE_TYPE_UNSPECIFIED, UNRECOGNIZED -> throw unknown("type");
         }
@@ -180,6 +183,9 @@ public final class RedisEdits {
             // Deleted ranges can be ignored: they cover only rows of the index by score.
             case VALUE_TYPE_SORTED_SET -> changeElements(change, "ZREM");
             case VALUE_TYPE_ARRAY -> changeArray(change);
+            case VALUE_TYPE_JSON -> {
+                return changeDocument(withoutGeneration(change));
+            }
             case VALUE_TYPE_LIST -> {
                 return changeList(withoutGeneration(change), lists);
             }
@@ -255,6 +261,16 @@ public final class RedisEdits {
             var next = ArrayValue.decodeMetadata(bare.getValue()).map(element -> element.text(1));
             commands.add(Element.of("ARSEEK", key, next.orElse("0")));
         }
+    }
+
+    /** Redis cannot patch the text of a JSON document, so a change is translated only if it has all pieces. */
+    private boolean changeDocument(Event change) {
+        var written = change.getFieldsList().stream()
+                .filter(HashField::hasValue)
+                .collect(Collectors.toMap(HashField::getName, HashField::getValue));
+        var text = Pieces.join(change.getValue(), written);
+        text.ifPresent(whole -> commands.addAll(load(key, change.getType(), List.of(Element.of(whole)))));
+        return text.isPresent();
     }
 
     // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------

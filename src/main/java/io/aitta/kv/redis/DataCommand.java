@@ -154,6 +154,14 @@ public final class DataCommand {
                 .build();
     }
 
+    /**
+     * Adds the caller's protocol to a call, if the reply may depend on it. The replies of most commands differ only in
+     * their encoding, but those of JSON commands differ in content.
+     */
+    public RedisCommand inProtocol(RedisCommand command, boolean isResp3) {
+        return isResp3 && feature == Feature.JSON ? command.toBuilder().setResp3(true).build() : command;
+    }
+
     /** @throws RedisException if the command needs a higher cluster version */
     public void requireEnabledAt(int clusterVersion) {
         RedisException.requireEnabled(feature, clusterVersion, name);

@@ -1,5 +1,6 @@
 package io.aitta.kv.redis;
 
+import io.aitta.common.Feature;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
@@ -204,6 +205,9 @@ public final class DumpCommands {
     }
 
     private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
+        if (type == ValueType.VALUE_TYPE_JSON) {
+            RedisException.requireEnabled(Feature.JSON, call.table().getClusterVersion(), ValueTypes.name(type));
+        }
         elements.forEach(element -> checkSizes(call, type, element));
         try {
             ElementCodec.load(rows, type, elements, KeyspaceEvent.RESTORE);

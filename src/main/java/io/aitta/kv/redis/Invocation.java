@@ -63,6 +63,11 @@ public final class Invocation extends Arguments {
         return isNested;
     }
 
+    /** Whether the caller speaks RESP3. Known only to the commands of {@link DataCommand#inProtocol}. */
+    public boolean isResp3() {
+        return command.getResp3();
+    }
+
     public Script script() {
         return command.getScript();
     }

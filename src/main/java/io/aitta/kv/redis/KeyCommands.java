@@ -277,7 +277,7 @@ public final class KeyCommands {
     private static String encoding(StoredValue value) {
         if (value.getFields() > 0) {
             return switch (value.getType()) {
-                case VALUE_TYPE_STRING -> "raw";
+                case VALUE_TYPE_STRING, VALUE_TYPE_JSON -> "raw";
                 case VALUE_TYPE_LIST -> "quicklist";
                 case VALUE_TYPE_SORTED_SET -> "skiplist";
                 case VALUE_TYPE_STREAM -> "stream";

@@ -23,14 +23,15 @@ public final class ValueTypes {
             case VALUE_TYPE_SORTED_SET -> "zset";
             case VALUE_TYPE_STREAM -> "stream";
             case VALUE_TYPE_ARRAY -> "array";
+            case VALUE_TYPE_JSON -> "ReJSON-RL";
             case UNRECOGNIZED -> "unknown";
         };
     }
 
-    /** The inverse of {@link #name}. */
+    /** The inverse of {@link #name}, in any case. */
     public static Optional<ValueType> named(String name) {
-        return EnumSet.range(ValueType.VALUE_TYPE_STRING, ValueType.VALUE_TYPE_ARRAY).stream()
-                .filter(type -> name(type).equals(name))
+        return EnumSet.range(ValueType.VALUE_TYPE_STRING, ValueType.VALUE_TYPE_JSON).stream()
+                .filter(type -> name(type).equalsIgnoreCase(name))
                 .findAny();
     }
 }

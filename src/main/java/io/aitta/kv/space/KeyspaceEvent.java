@@ -103,7 +103,23 @@ public enum KeyspaceEvent {
     ARDELRANGE("ardelrange"),
     ARINSERT("arinsert"),
     ARRING("arring"),
-    ARSEEK("arseek");
+    ARSEEK("arseek"),
+
+    // JSON
+    JSON_SET("json.set"),
+    JSON_MSET("json.mset"),
+    JSON_MERGE("json.merge"),
+    JSON_DEL("json.del"),
+    JSON_CLEAR("json.clear"),
+    JSON_NUMINCRBY("json.numincrby"),
+    JSON_NUMMULTBY("json.nummultby"),
+    JSON_NUMPOWBY("json.numpowby"),
+    JSON_TOGGLE("json.toggle"),
+    JSON_STRAPPEND("json.strappend"),
+    JSON_ARRAPPEND("json.arrappend"),
+    JSON_ARRINSERT("json.arrinsert"),
+    JSON_ARRPOP("json.arrpop"),
+    JSON_ARRTRIM("json.arrtrim");
 
     private static final Map<String, KeyspaceEvent> BY_TEXT =
             Maps.uniqueIndex(Arrays.asList(values()), KeyspaceEvent::text);

@@ -13,6 +13,7 @@ import java.util.stream.Stream;
  * string, list, set   value
  * hash                field value [expires-at-millis]
  * zset                member score
+ * ReJSON-RL           the whole text of the JSON document, as its only element
  * array               index value
  *                     "next" index, if ARINSERT does not write to index 0 next; after the values
  * stream              "entry" id field value ...

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * predecessors. Correctness does not depend on generations, so they may repeat. Hashes have no generation, because
  * their names are part of the gRPC API. Neither have strings, because a new string overwrites the same chunk names.
  *
- * <p>A new hash, set, sorted set or list is <em>packed</em>: its rows are stored in its header, as {@link PackedRows}. Reading
+ * <p>A new hash, set, sorted set, list or JSON document is <em>packed</em>: its rows are stored in its header, as {@link PackedRows}. Reading
  * it takes one lookup, and deleting it leaves one tombstone. The write that makes it too large <em>unpacks</em> it into
  * separate rows, and it stays so until it is emptied or replaced. In both encodings a change lists the rows that the command
  * has written, for watchers and backups.
@@ -215,6 +215,11 @@ public final class Elements {
         return size;
     }
 
+    /** The view through which this handle reads and writes. */
+    public KeySpace keySpace() {
+        return keys;
+    }
+
     /** See {@link KeySpace#nowMillis}. */
     long nowMillis() {
         return keys.nowMillis();
@@ -290,7 +295,7 @@ public final class Elements {
     }
 
     /** Makes {@link #save} log a change even if nothing was written. */
-    void touch() {
+    public void touch() {
         isChanged = true;
     }
 
@@ -312,7 +317,7 @@ public final class Elements {
     public void update(ByteString name, ByteString value) {
         write(name, rowWith(value));
         if (packed != null) {
-            var next = packed.with(packedName(name), value);
+            var next = packed.with(packedName(name), value, PackedRows.maxBytes(type));
             if (next == null) {
                 unpack();
             } else {

@@ -45,9 +45,14 @@ public final class PackedRows {
     /** Whether small collections of a type are packed. Streams and arrays rarely stay small. */
     static boolean supports(ValueType type) {
         return switch (type) {
-            case VALUE_TYPE_HASH, VALUE_TYPE_SET, VALUE_TYPE_SORTED_SET, VALUE_TYPE_LIST -> true;
+            case VALUE_TYPE_HASH, VALUE_TYPE_SET, VALUE_TYPE_SORTED_SET, VALUE_TYPE_LIST, VALUE_TYPE_JSON -> true;
             default -> false;
         };
+    }
+
+    /** A small JSON document is one row, which every write logs anyway, so packing costs it less. */
+    static int maxBytes(ValueType type) {
+        return type == ValueType.VALUE_TYPE_JSON ? 2 * MAX_BYTES : MAX_BYTES;
     }
 
     /** Whether a key's row is the header of a packed collection. */
@@ -143,14 +148,14 @@ public final class PackedRows {
 
     // ---- changing -----------------------------------------------------------------------------------------------
 
-    /** Returns a copy in which the named row is added or replaced; null if the copy would exceed {@link #MAX_BYTES}. */
+    /** Returns a copy in which the named row is added or replaced; null if the copy would exceed {@code maxBytes}. */
     @Nullable
-    PackedRows with(byte[] name, ByteString value) {
+    PackedRows with(byte[] name, ByteString value, int maxBytes) {
         int index = search(name);
         int first = index < 0 ? -index - 1 : index;
         int end = index < 0 ? first : first + 1;
         long rowBytes = (long) LENGTHS_BYTES + name.length + value.size();
-        if (bytes.length - (offsets[end] - offsets[first]) + rowBytes > MAX_BYTES) {
+        if (bytes.length - (offsets[end] - offsets[first]) + rowBytes > maxBytes) {
             return null;
         }
         var next = replace(first, end, (int) rowBytes);

@@ -208,6 +208,7 @@ final class RedisSource implements AutoCloseable {
             case VALUE_TYPE_LIST -> readList(key.name, out);
             case VALUE_TYPE_STREAM -> readStream(key.name, withIdempotency, out);
             case VALUE_TYPE_ARRAY -> readArray(key.name, out);
+            case VALUE_TYPE_JSON -> readDocument(key.name, out);
             default -> readString(key, out);
         }
         out.flush();
@@ -224,6 +225,13 @@ final class RedisSource implements AutoCloseable {
         }
         if (value.value != null) {
             out.add(Element.of(value.bytes()));
+        }
+    }
+
+    private void readDocument(ByteString key, RowSplitter out) {
+        var text = call("JSON.GET", key);
+        if (text.value != null) {
+            out.add(Element.of(text.bytes()));
         }
     }
 

@@ -123,6 +123,7 @@ public record KeyspaceEvents(String flags) {
         return switch (event) {
             case DEL, EXPIRE, PERSIST, RENAME_FROM, RENAME_TO, COPY_TO, RESTORE -> 'g';
             case EXPIRED -> 'x';
+            case JSON_DEL -> 'd';
             default ->
                 switch (change.getType()) {
                     case VALUE_TYPE_LIST -> 'l';
@@ -131,6 +132,7 @@ public record KeyspaceEvents(String flags) {
                     case VALUE_TYPE_SORTED_SET -> 'z';
                     case VALUE_TYPE_STREAM -> 't';
                     case VALUE_TYPE_ARRAY -> 'a';
+                    case VALUE_TYPE_JSON -> 'd';
                     default -> '$';
                 };
         };

@@ -1,0 +1,118 @@
+package io.aitta.kv.redis.json;
+
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.json.JsonCall.define;
+
+import com.google.common.math.LongMath;
+import com.google.protobuf.ByteString;
+import io.aitta.kv.json.JsonValue;
+import io.aitta.kv.json.JsonValue.Type;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.json.JsonCall.Body;
+import io.aitta.kv.redis.json.JsonCall.Edit;
+import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.proto.v1.RedisReply;
+import java.util.function.DoubleBinaryOperator;
+import java.util.function.LongBinaryOperator;
+import java.util.stream.Collectors;
+
+/** The JSON commands that change numbers, strings and booleans. */
+public final class JsonScalars {
+    /** @param exact throws {@link ArithmeticException} if the result is not a long */
+    private record Arithmetic(KeyspaceEvent event, LongBinaryOperator exact, DoubleBinaryOperator rounded) {
+        /** Two integers give an integer, and any other operands give a double. */
+        void apply(JsonValue number, JsonValue operand) {
+            RedisException.require(operand.isNumeric(), "bad input number");
+            if (number.isLong() && operand.isLong()) {
+                try {
+                    number.set(exact.applyAsLong(number.asLong(), operand.asLong()));
+                } catch (ArithmeticException overflow) {
+                    throw new RedisException("ERR numeric overflow");
+                }
+            } else {
+                double result = rounded.applyAsDouble(number.asDouble(), operand.asDouble());
+                RedisException.require(Double.isFinite(result), "result is not a number");
+                number.set(result);
+            }
+        }
+    }
+
+    private JsonScalars() {}
+
+    public static void register(Registry registry) {
+        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMINCRBY, Math::addExact, Double::sum));
+        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMMULTBY, Math::multiplyExact, (a, b) -> a * b));
+        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMPOWBY, JsonScalars::power, Math::pow));
+        registry.add("json.toggle", 3, GROW, Keys.ONE, define(JsonScalars::toggle));
+        registry.add("json.strappend", -3, GROW, Keys.ONE, define(JsonScalars::append));
+    }
+
+    private static void add(Registry registry, Arithmetic arithmetic) {
+        registry.add(arithmetic.event.text(), 4, GROW, Keys.ONE, define(call -> calculate(call, arithmetic)));
+    }
+
+    private static long power(long base, long exponent) {
+        if (exponent < 0) {
+            throw new ArithmeticException("the exponent is negative");
+        }
+        return LongMath.checkedPow(base, Math.toIntExact(exponent));
+    }
+
+    /** In RESP3 the reply is an array of numbers, for both forms of path. In RESP2 it is JSON text. */
+    private static Body calculate(Invocation call, Arithmetic arithmetic) {
+        var path = JsonCall.path(call, 2);
+        var edit = new Edit(arithmetic.event, JsonValue::isNumeric, "does not contains a number");
+        return json -> {
+            var operand = json.value(3);
+            var results = json.editAll(path, edit, path.isLegacy() && !call.isResp3(), match -> {
+                arithmetic.apply(match.value(), operand);
+                return call.isResp3()
+                        ? JsonReplies.scalar(match.value())
+                        : Replies.bulk(match.value().asString());
+            });
+            if (call.isResp3()) {
+                return results;
+            }
+            return path.isLegacy() ? results.getElements(results.getElementsCount() - 1) : asText(results);
+        };
+    }
+
+    private static RedisReply asText(RedisReply numbers) {
+        return Replies.bulk(numbers.getElementsList().stream()
+                .map(RedisReply::getText)
+                .map(ByteString::toStringUtf8)
+                .map(number -> number.isEmpty() ? "null" : number)
+                .collect(Collectors.joining(",", "[", "]")));
+    }
+
+    private static Body toggle(Invocation call) {
+        var path = JsonCall.path(call, 2);
+        var edit = new Edit(KeyspaceEvent.JSON_TOGGLE, value -> value.type() == Type.BOOLEAN, "not a bool");
+        return json -> json.edit(path, edit, match -> {
+            var value = match.value();
+            value.set(!value.isTrue());
+            return path.isLegacy() ? Replies.bulk(value.asString()) : Replies.flag(value.isTrue());
+        });
+    }
+
+    /** {@code JSON.STRAPPEND key [path] value}. */
+    private static Body append(Invocation call) {
+        JsonCall.requireAtMost(call, 4);
+        var path = JsonCall.path(call, call.size() == 4 ? 2 : call.size());
+        var edit = new Edit(KeyspaceEvent.JSON_STRAPPEND, value -> value.type() == Type.STRING, "not a string");
+        return json -> {
+            var suffix = json.value(call.size() - 1);
+            return json.edit(path, edit, match -> {
+                if (suffix.type() != Type.STRING) {
+                    throw JsonCall.expected("string");
+                }
+                match.value().append(suffix);
+                return JsonReads.lengthOf(match.value());
+            });
+        };
+    }
+}

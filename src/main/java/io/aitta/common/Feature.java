@@ -15,7 +15,7 @@ public enum Feature {
     POSITION_FINGERPRINTS(3),
     /** An atomic request may have keys of several partitions: tables get a coordinator, and partitions log locks. */
     CROSS_PARTITION_TRANSACTIONS(3),
-    /** The JSON type and its commands. */
+    /** The JSON type, its commands, and the protocol version in a command. */
     JSON(3),
     /** Search indexes: their definitions in a partition, and the FT commands. */
     SEARCH(3);

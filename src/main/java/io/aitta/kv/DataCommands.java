@@ -1,9 +1,5 @@
 package io.aitta.kv;
 
-import io.aitta.kv.redis.json.JsonArrays;
-import io.aitta.kv.redis.json.JsonScalars;
-import io.aitta.kv.redis.json.JsonWrites;
-import io.aitta.kv.redis.json.JsonReads;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
@@ -35,6 +31,10 @@ import io.aitta.kv.redis.collections.SortCommand;
 import io.aitta.kv.redis.collections.SortedSetAlgebra;
 import io.aitta.kv.redis.collections.SortedSetCommands;
 import io.aitta.kv.redis.collections.SortedSetRanges;
+import io.aitta.kv.redis.json.JsonArrays;
+import io.aitta.kv.redis.json.JsonReads;
+import io.aitta.kv.redis.json.JsonScalars;
+import io.aitta.kv.redis.json.JsonWrites;
 import io.aitta.kv.redis.scripts.ScriptCall;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.kv.redis.streams.StreamCommands;

@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Release;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -20,6 +21,7 @@ public final class Commands {
             .setMaxValueBytes(512 << 10)
             .setMaxNameBytes(512 << 10)
             .setMaxRequestBytes(MAX_BYTES)
+            .setClusterVersion(Release.CURRENT.maxVersion())
             .build();
 
     private Commands() {}

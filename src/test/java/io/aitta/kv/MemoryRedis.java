@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -23,6 +24,9 @@ public final class MemoryRedis {
     public int maxReplyBytes = SizeLimits.DEFAULT_REQUEST;
 
     public int maxWriteBytes = Commands.MAX_BYTES;
+
+    /** The settings of the table. For writes, {@link #maxWriteBytes} replaces its limit on requests. */
+    public final TableSettings.Builder table = Commands.TABLE.toBuilder();
 
     public long nowMillis = 1;
 
@@ -44,7 +48,7 @@ public final class MemoryRedis {
             return plain(read(command));
         }
         var request = Commands.request(command).toBuilder();
-        request.getTableBuilder().setMaxRequestBytes(maxWriteBytes);
+        request.setTable(table).getTableBuilder().setMaxRequestBytes(maxWriteBytes);
         var outcome = state.apply(nowMillis, Commands.write(request.build())).get(0);
         if (unpacks) {
             state.unpackAll();
@@ -58,7 +62,7 @@ public final class MemoryRedis {
 
     private RedisReply read(RedisCommand command) {
         var get = Commands.read(command).toBuilder().setMaxReplyBytes(maxReplyBytes);
-        get.getRedisBuilder().setSeed(++seed);
+        get.getRedisBuilder().setTable(table).setSeed(++seed);
         var outcome = state.get(get.build(), nowMillis);
         chunks = outcome.getPacked().getChunksCount();
         try {

@@ -1,11 +1,5 @@
 package io.aitta.kv.codec;
 
-import io.aitta.kv.json.JsonInput;
-import io.aitta.kv.json.JsonDocument;
-import io.aitta.kv.json.JsonBudget;
-import io.aitta.kv.json.Pieces;
-import java.util.HashMap;
-import java.util.Map;
 import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
@@ -15,6 +9,10 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STREAM;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.json.JsonBudget;
+import io.aitta.kv.json.JsonDocument;
+import io.aitta.kv.json.JsonInput;
+import io.aitta.kv.json.Pieces;
 import io.aitta.kv.rows.HashSummary;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
@@ -36,7 +34,9 @@ import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiPredicate;
@@ -93,8 +93,8 @@ public final class ElementCodec {
             case VALUE_TYPE_STREAM -> Optional.of(StreamElements.state(withoutGeneration(type, stored)));
             case VALUE_TYPE_JSON ->
                 Optional.of(Element.of(Pieces.join(withoutGeneration(type, stored), pieces)
-                        .orElseThrow(() ->
-                                new IllegalArgumentException("the pieces of a JSON document do not match its header"))));
+                        .orElseThrow(() -> new IllegalArgumentException(
+                                "the pieces of a JSON document do not match its header"))));
             case VALUE_TYPE_ARRAY -> ArrayValue.decodeMetadata(withoutGeneration(type, stored));
             default -> Optional.empty();
         };

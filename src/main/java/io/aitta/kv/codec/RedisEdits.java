@@ -1,9 +1,9 @@
 package io.aitta.kv.codec;
 
-import io.aitta.kv.json.Pieces;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
+import io.aitta.kv.json.Pieces;
 import io.aitta.kv.rdb.Rdb;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;

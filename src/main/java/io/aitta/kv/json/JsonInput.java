@@ -64,7 +64,8 @@ public final class JsonInput {
                     + FACTORY.streamReadConstraints().getMaxNumberLength() + " digits");
         } catch (JsonProcessingException e) {
             var at = e.getLocation();
-            // Jackson's messages end with the position of the enclosing container, or with advice about its own options.
+            // Jackson's messages end with the position of the enclosing container, or with advice about its own
+            // options.
             String problem = e.getOriginalMessage().split(" \\((start marker|for )|: enable |\n", 2)[0];
             throw new JsonException("invalid JSON: " + problem
                     + (at == null ? "" : " at line " + at.getLineNr() + " column " + at.getColumnNr()));

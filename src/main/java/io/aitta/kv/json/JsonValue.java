@@ -203,7 +203,8 @@ public final class JsonValue {
         budget.step();
         if (!isContainer() || !other.isContainer()) {
             return scalars.test(this, other);
-        } else if (type() != other.type() || children().size() != other.children().size()) {
+        } else if (type() != other.type()
+                || children().size() != other.children().size()) {
             return false;
         }
         for (int i = 0; i < elements().size(); i++) {
@@ -251,7 +252,9 @@ public final class JsonValue {
 
     /** A value with the same content, which can be edited separately. It costs little unless this value is split. */
     public JsonValue copy() {
-        return isSplit() ? write(Layout.COMPACT, SizeLimits.MAX_REQUEST).value() : new JsonValue(text, from, to, budget);
+        return isSplit()
+                ? write(Layout.COMPACT, SizeLimits.MAX_REQUEST).value()
+                : new JsonValue(text, from, to, budget);
     }
 
     /** Gives this value the content of a copy of {@code other}. Former children no longer belong to the document. */
@@ -287,9 +290,8 @@ public final class JsonValue {
 
     /** Empties a container, or sets a number to 0. Returns false if the value is empty, zero or of another type. */
     public boolean clear() {
-        boolean hasContent = isContainer()
-                ? isSplit() ? !children().isEmpty() : to - from > 2
-                : isNumeric() && asDouble() != 0;
+        boolean hasContent =
+                isContainer() ? isSplit() ? !children().isEmpty() : to - from > 2 : isNumeric() && asDouble() != 0;
         if (hasContent) {
             replaceWith(literal(isNumeric() ? "0" : type() == Type.ARRAY ? "[]" : "{}", budget));
         }

@@ -1,9 +1,9 @@
 package io.aitta.kv.json;
 
 import com.google.common.base.CharMatcher;
-import com.google.protobuf.ByteString;
 import com.google.common.primitives.Ints;
 import com.google.common.primitives.Longs;
+import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.json.Filter.Term;
 import java.util.ArrayList;

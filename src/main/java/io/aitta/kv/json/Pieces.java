@@ -31,7 +31,8 @@ public final class Pieces {
     private static final int MAX_PIECES = 1 << 15;
 
     private static final int NAME_BYTES = Short.BYTES;
-    private static final long[] GEARS = new SplittableRandom(1).longs(1 << Byte.SIZE).toArray();
+    private static final long[] GEARS =
+            new SplittableRandom(1).longs(1 << Byte.SIZE).toArray();
 
     private Pieces() {}
 

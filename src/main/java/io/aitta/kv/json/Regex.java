@@ -56,7 +56,8 @@ final class Regex {
         }
         String text = value.asString();
         if (needsAscii && !CharMatcher.ascii().matchesAllOf(text)) {
-            throw new JsonException.Limit("\\b and \\B, and \\S and \\W in brackets, are supported only for ASCII strings");
+            throw new JsonException.Limit(
+                    "\\b and \\B, and \\S and \\W in brackets, are supported only for ASCII strings");
         }
         return pattern.matcher(new Metered(text, value.budget())).find();
     }

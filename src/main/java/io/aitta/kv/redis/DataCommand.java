@@ -159,7 +159,9 @@ public final class DataCommand {
      * their encoding, but those of JSON commands differ in content.
      */
     public RedisCommand inProtocol(RedisCommand command, boolean isResp3) {
-        return isResp3 && feature == Feature.JSON ? command.toBuilder().setResp3(true).build() : command;
+        return isResp3 && feature == Feature.JSON
+                ? command.toBuilder().setResp3(true).build()
+                : command;
     }
 
     /** @throws RedisException if the command needs a higher cluster version */

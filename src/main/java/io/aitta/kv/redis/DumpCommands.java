@@ -1,6 +1,5 @@
 package io.aitta.kv.redis;
 
-import io.aitta.common.Feature;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
@@ -8,6 +7,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rdb.Rdb;

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class DocumentedCommandsTest {
-    private static final Pattern ROW = Pattern.compile("^\\| `([A-Z_]+)");
+    private static final Pattern ROW = Pattern.compile("^\\| `([A-Z_.]+)");
 
     @Test
     void theTableOfCommandsHasEveryCommandInOrder() throws IOException {

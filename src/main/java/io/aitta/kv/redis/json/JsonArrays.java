@@ -30,7 +30,8 @@ public final class JsonArrays {
         registry.add("json.arrlen", -2, READ, Keys.ONE, define(JsonArrays::length));
         registry.add("json.arrindex", -4, READ, Keys.ONE, define(JsonArrays::index));
         registry.add("json.arrappend", -4, GROW, Keys.ONE, define(call -> insert(call, OptionalLong.empty())));
-        registry.add("json.arrinsert", -5, GROW, Keys.ONE, define(call -> insert(call, OptionalLong.of(call.integer(3)))));
+        registry.add(
+                "json.arrinsert", -5, GROW, Keys.ONE, define(call -> insert(call, OptionalLong.of(call.integer(3)))));
         registry.add("json.arrpop", -2, SHRINK, Keys.ONE, define(JsonArrays::pop));
         registry.add("json.arrtrim", 5, SHRINK, Keys.ONE, define(JsonArrays::trim));
     }

@@ -165,12 +165,14 @@ final class JsonCall {
         }
         var root = document.root();
         var all = path.matches(root);
-        var fitting = all.stream().filter(match -> edit.applies.test(match.value())).toList();
+        var fitting =
+                all.stream().filter(match -> edit.applies.test(match.value())).toList();
         if (isLegacy && fitting.isEmpty()) {
             throw noPathOr(edit.otherwise);
         }
         var results = each(
-                isLegacy ? fitting : all, match -> edit.applies.test(match.value()) ? change.apply(match) : Replies.NIL);
+                isLegacy ? fitting : all,
+                match -> edit.applies.test(match.value()) ? change.apply(match) : Replies.NIL);
         if (!fitting.isEmpty()) {
             document.save(textOf(root), edit.event);
         }

@@ -103,7 +103,9 @@ public final class JsonReads {
     private static Optional<RedisReply> text(JsonCall json, JsonDocument document, JsonPath path, Layout layout) {
         if (path.isRoot() && layout == Layout.COMPACT) {
             return Optional.of(Replies.bulk(
-                    path.isLegacy() ? document.text() : OPEN.concat(document.text()).concat(CLOSE)));
+                    path.isLegacy()
+                            ? document.text()
+                            : OPEN.concat(document.text()).concat(CLOSE)));
         }
         return result(json, document.root(), path, path.isLegacy()).map(value -> json.bulk(value, layout));
     }
@@ -114,10 +116,10 @@ public final class JsonReads {
 
     private static Body multiGet(Invocation call) {
         var path = JsonCall.path(call, call.size() - 1);
-        return json -> json.each(call.from(1).subList(0, call.size() - 2), key -> JsonDocument.at(
-                        json.keys(), key, json.budget())
-                .flatMap(document -> text(json, document, path, Layout.COMPACT))
-                .orElse(Replies.NIL));
+        return json -> json.each(
+                call.from(1).subList(0, call.size() - 2), key -> JsonDocument.at(json.keys(), key, json.budget())
+                        .flatMap(document -> text(json, document, path, Layout.COMPACT))
+                        .orElse(Replies.NIL));
     }
 
     /**

@@ -36,7 +36,9 @@ final class JsonReplies {
         }
         return switch (value.type()) {
             case BOOLEAN ->
-                Replies.of(RedisReply.Kind.BOOLEAN).setInteger(value.isTrue() ? 1 : 0).build();
+                Replies.of(RedisReply.Kind.BOOLEAN)
+                        .setInteger(value.isTrue() ? 1 : 0)
+                        .build();
             case ARRAY -> json.each(value.elements(), element -> formatted(json, element, format, layout));
             case OBJECT -> {
                 var map = Replies.map();
@@ -53,7 +55,8 @@ final class JsonReplies {
         if (!value.isContainer()) {
             return scalar(value);
         }
-        var array = Replies.array().addElements(json.hold(Replies.status(value.type() == JsonValue.Type.ARRAY ? "[" : "{")));
+        var array = Replies.array()
+                .addElements(json.hold(Replies.status(value.type() == JsonValue.Type.ARRAY ? "[" : "{")));
         value.elements().forEach(element -> array.addElements(json.hold(resp(json, element))));
         value.members().forEach((name, member) -> array.addElements(json.hold(Replies.bulk(name)))
                 .addElements(json.hold(resp(json, member))));

@@ -63,7 +63,8 @@ public final class JsonWrites {
     private JsonWrites() {}
 
     public static void register(Registry registry) {
-        registry.add("json.set", -4, GROW, Keys.ONE, define(call -> set(call, modeOfSet(call), KeyspaceEvent.JSON_SET)));
+        registry.add(
+                "json.set", -4, GROW, Keys.ONE, define(call -> set(call, modeOfSet(call), KeyspaceEvent.JSON_SET)));
         registry.add("json.merge", 4, GROW, Keys.ONE, define(call -> set(call, Mode.MERGE, KeyspaceEvent.JSON_MERGE)));
         registry.add("json.mset", -4, GROW, new Keys(1, -1, 3), define(JsonWrites::multiSet));
         registry.add("json.del", -2, SHRINK, Keys.ONE, define(JsonWrites::delete));
@@ -79,7 +80,8 @@ public final class JsonWrites {
                 mode = Mode.valueOf(option);
             } else if (call.option(i).equals("FPHA")) {
                 throw RedisException.limit("FPHA is not supported; without it, numbers keep their precision");
-            } else if (!call.option(i).equals("FORMAT") || !Set.of("JSON", "STRING").contains(call.text(++i))) {
+            } else if (!call.option(i).equals("FORMAT")
+                    || !Set.of("JSON", "STRING").contains(call.text(++i))) {
                 throw RedisException.syntax();
             }
         }

@@ -42,6 +42,10 @@ final class LuaReplies {
         isResp3 = enabled;
     }
 
+    boolean isResp3() {
+        return isResp3;
+    }
+
     static ByteString format(double number) {
         return Replies.number(number).getText();
     }

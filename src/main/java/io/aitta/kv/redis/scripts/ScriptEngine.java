@@ -179,7 +179,12 @@ final class ScriptEngine {
         }
         RedisReply reply;
         try {
-            reply = call().execute(commandOn(stack), keys(), stack::checkLimits);
+            var command = commandOn(stack);
+            var definition = call().find(command);
+            reply = call().execute(
+                            definition == null ? command : definition.inProtocol(command, replies.isResp3()),
+                            keys(),
+                            stack::checkLimits);
         } catch (RowReader.NotCached cold) {
             miss = cold;
             stack.resize(0);

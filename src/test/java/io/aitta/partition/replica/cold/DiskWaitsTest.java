@@ -85,6 +85,11 @@ class DiskWaitsTest extends LiveGroup {
             xlen x3; xrange x3 - +; xrevrange x3 + -; xread streams x3 0; xpending x3 g; xinfo stream x3
             arget a4 101; armget a4 102 300; argetrange a4 110 120; arlen a4; arcount a4; arnext a4; arscan a4 0 200
             arlastitems a2 2; arop a4 100 200 used; argrep a4 - + exact x; arinfo a4
+            json.get j; json.mget j j $.n; json.type j; json.resp j $.n; json.debug memory j; json.strlen j s; json.objlen j
+            json.objkeys j; json.arrlen j a; json.arrindex j a 7; json.set j $.t true; json.merge j $ {"m":1}; json.mset j $.m 2
+            json.numincrby j n 1; json.nummultby j n 2; json.numpowby j n 2; json.toggle j t; json.strappend j s "x"
+            json.arrappend j a 1; json.arrinsert j a 0 1; json.arrpop j a; json.arrtrim j a 9 5000; json.clear j a; json.del j m
+            json.forget j
             publish c m; spublish c m; flushdb; flushall
             """;
 
@@ -132,6 +137,8 @@ class DiskWaitsTest extends LiveGroup {
         lines.add("set s " + "v".repeat(40_000) + "; set n 1; hset h " + repeated(300, i -> "e" + i + " 1"));
         lines.add("rpush l " + repeated(300, i -> "e" + i) + "; sadd t " + repeated(300, i -> "e" + i));
         lines.add("zadd z " + repeated(300, i -> i + " e" + i));
+        lines.add("json.set j $ {\"n\":1,\"s\":\"\",\"a\":["
+                + repeated(9_000, i -> i + ",").replace(" ", "") + "0]}");
         lines.addAll(ON_LARGE_VALUES.lines().toList());
 
         var untested =

@@ -13,7 +13,12 @@
  *   <li>{@code rdb}: Redis's serialization format.
  *   <li>{@code codec}: values and changes of any type, for watches, export and import.
  *   <li>{@code redis}: the Redis commands on keys, which {@code DataCommands} collects.
+ *   <li>{@code turns}: what the coordinator of a table knows about its partitions, their locks and their rows.
  * </ul>
+ *
+ * <p>A request with keys of several partitions runs in a {@link io.aitta.kv.Coordinator} instead of an evaluator.
+ * {@code TurnEvaluator} builds the entry of one turn, {@code TurnRequests} takes the turn through its requests, and
+ * {@code TurnRunner} runs each operation. {@code PartitionLocks} is the partition's side.
  *
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
  * nodes. An expired key reads as missing at once; {@code ExpirySweeper} removes it later by an ordinary write. Writers

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.Evaluator;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
@@ -66,14 +67,26 @@ final class ReadLocks {
                 return Collections.nCopies(gets.size(), UNLOCKED);
             }
             boolean[] hasChanged = {false};
-            var outcomes = store.get(gets, nowMillis, isForCoordinator ? LockedKeys.NONE : before, () -> {
-                hasChanged[0] = !store.applyState().getLocks().equals(before.message());
-                onSnapshot.run();
-            });
+            var outcomes =
+                    store.get(gets, timeAfterWriteSets(nowMillis), isForCoordinator ? LockedKeys.NONE : before, () -> {
+                        hasChanged[0] = !store.applyState().getLocks().equals(before.message());
+                        onSnapshot.run();
+                    });
             if (!hasChanged[0]) {
                 return outcomes;
             }
         }
+    }
+
+    /**
+     * A write set raises the log's time to that of the coordinator, whose clock may be ahead. A key that its transaction
+     * has found expired must not reappear for a read.
+     */
+    private long timeAfterWriteSets(long nowMillis) {
+        var applied = store.applyState();
+        long aheadMillis = applied.getTimestampMillis() - nowMillis;
+        boolean isRaised = applied.hasLocks() && aheadMillis > 0 && aheadMillis <= Evaluator.MAX_AHEAD_MILLIS;
+        return isRaised ? applied.getTimestampMillis() : nowMillis;
     }
 
     /** Whether a scan or a count must not begin now, because it could miss a transaction that has been acknowledged. */

@@ -16,6 +16,11 @@ public enum HeapShare {
     /** Rows that were recently read or written. The default of {@code aitta.store.row-cache}. */
     ROW_CACHE(8),
     /**
+     * Search: open indexes, changed keys that wait to be indexed, and queries. This share is a part of
+     * {@link #ROW_CACHE}, which lends it only while the node has an index.
+     */
+    SEARCH(4),
+    /**
      * Applied log entries, for watchers and lagging replicas. Up to half of it holds the decoded changes of watched partitions.
      * Evicted entries are read from the binlog.
      */

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
+import io.aitta.kv.indexes.IndexCommands;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
 import io.aitta.kv.redis.Arguments;
@@ -70,6 +71,7 @@ public final class DataCommands {
         DumpCommands.register(REGISTRY);
         ReplayCommand.register(REGISTRY);
         FollowCommand.register(REGISTRY);
+        IndexCommands.register(REGISTRY.since(Feature.SEARCH));
         KeyCommands.register(REGISTRY);
         KeyScan.register(REGISTRY.since(Feature.CROSS_PARTITION_TRANSACTIONS));
         REGISTRY.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));

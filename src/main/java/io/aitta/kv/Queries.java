@@ -90,6 +90,15 @@ public final class Queries {
         }
     }
 
+    /**
+     * The keys as of one time, for a reader that is not a command, such as a search.
+     *
+     * @param nowMillis 0 to see expired keys too
+     */
+    public static KeySpace keys(MeteredRows rows, long revision, long nowMillis) {
+        return new ReadView(rows, revision, nowMillis, 0);
+    }
+
     private static long seedOf(GetOperation get) {
         return get.getRedis().getSeed();
     }

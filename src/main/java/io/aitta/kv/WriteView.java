@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.proto.record.v1.IndexChange;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -357,6 +358,11 @@ final class WriteView extends KeySpace {
             }
         }
         forgetCachedRow();
+    }
+
+    @Override
+    public void changeIndex(IndexChange change) {
+        add(Change.newBuilder().setIndex(change));
     }
 
     // ---- importing from a Redis server -------------------------------------------------------------------------

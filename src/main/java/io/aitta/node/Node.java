@@ -1,5 +1,6 @@
 package io.aitta.node;
 
+import io.aitta.search.service.SearchService;
 import com.google.common.base.Throwables;
 import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
@@ -243,7 +244,7 @@ final class Node implements AutoCloseable {
         long reserveBytes = reserveOf(sections.health(), storage);
         var cluster = startCluster(sections.health(), security, storage);
         rejoin = new Rejoin(settings.node(), directory, lifecycle, view, placements, monitor, hasOrphanedBinlogs);
-        var routing = startRouting(cluster.peers(), cluster.addresses());
+        var routing = startRouting(cluster.peers(), cluster.addresses(), startSearch(storage));
         var context = startTransport(sections, storage, cluster.peers(), routing);
         var retentionBudget = new RetentionBudget(sections.replica().retention(), storage, reserveBytes);
         var disk = monitorDisk(sections.health(), reserveBytes, storage, context, retentionBudget);
@@ -335,14 +336,22 @@ final class Node implements AutoCloseable {
                 Inviter.NAME);
     }
 
-    private RoutingParts startRouting(PeerConnections peers, RememberedAddresses addresses) {
+    private SearchService startSearch(NodeStorage storage) {
+        var store = storage.store();
+        var search = opened(new SearchService(directory.path().resolve("search"), replicas, store, store::lendRowCache));
+        var threads = system.dispatchers().lookup(DispatcherSelector.blocking());
+        system.scheduler().scheduleWithFixedDelay(SearchService.SWEEP, SearchService.SWEEP, search::sweep, threads);
+        return search;
+    }
+
+    private RoutingParts startRouting(PeerConnections peers, RememberedAddresses addresses, SearchService search) {
         var data = peers.data(
                 monitor, system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER)));
         var entities = new ReplicaEntities(system, self);
         var requests = new RequestTransport(data, replicas, entities::tell);
         var calls = new NodeRpcClient(self, monitor, system);
         replicas.onLost(calls::lost);
-        var bulkReads = new BulkReads(replicas, ScanSettings.read(settings), system);
+        var bulkReads = new BulkReads(replicas, ScanSettings.read(settings), system, search);
         var router = new PartitionRouter(self, replicas, placements, requests, bulkReads, calls);
         var messages = opened(new TopologyMessageCache(view, monitor, addresses.forgotten()));
         var responses = router.setResponseHandler(CriticalActors.start(

@@ -49,7 +49,7 @@ class LayersTest {
             Map.entry("health", "topology internals"),
             Map.entry("storage", "raft kv config metrics internals"),
             Map.entry("partition", "raft kv topology config metrics security health storage internals"),
-            Map.entry("search", "kv config metrics storage partition"),
+            Map.entry("search", "raft kv config metrics storage partition"),
             Map.entry("orchestrator", "raft kv topology config health partition"),
             Map.entry(
                     "api",
@@ -81,7 +81,7 @@ class LayersTest {
         "io.aitta.api.watch"
     };
 
-    private static final String[] PURE = {"io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology.."};
+    private static final String[] PURE = {"io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology..", "io.aitta.search.indexer"};
 
     private static JavaClasses aitta;
 
@@ -200,7 +200,7 @@ class LayersTest {
                 .that()
                 .resideInAnyPackage(PURE)
                 .and()
-                .resideOutsideOfPackages("io.aitta.kv..", "io.aitta.topology..")
+                .resideOutsideOfPackages("io.aitta.kv..", "io.aitta.topology..", "io.aitta.search.indexer")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")

@@ -15,6 +15,7 @@ class HeapShareTest {
     @ValueSource(longs = {128L << 20, 1L << 30, 1L << 40})
     void theSharesLeaveAnEighthOfTheHeap(long heapBytes) {
         long sum = Stream.of(HeapShare.values())
+                .filter(share -> share != HeapShare.SEARCH) // The row cache lends it.
                 .mapToLong(share -> share.bytesOf(heapBytes))
                 .sum();
         assertThat(sum).isEqualTo(heapBytes / 8 * 7);

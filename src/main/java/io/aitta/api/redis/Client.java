@@ -121,6 +121,10 @@ public final class Client extends Recipient {
         return waiter;
     }
 
+    public boolean isResp3() {
+        return protocol >= 3;
+    }
+
     public String name() {
         return name;
     }

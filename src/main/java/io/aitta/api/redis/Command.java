@@ -47,7 +47,7 @@ public record Command(String name, int arity, Right right, Keys keys, boolean ex
 
     /** Returns whether the command is allowed only outside a transaction. Inside one, it fails the transaction. */
     boolean isForbiddenInTransaction() {
-        return name.equals("monitor");
+        return name.equals("monitor") || name.startsWith("ft.");
     }
 
     /** Whether the argument at a position may be a token or a password. MONITOR and the slow log must not show it. */

@@ -1,5 +1,9 @@
 package io.aitta.kv.indexes;
 
+import com.google.protobuf.ByteString;
+import java.nio.ByteOrder;
+import java.nio.ByteBuffer;
+
 /**
  * The options of a VECTOR field. The last four apply only to HNSW.
  *
@@ -20,6 +24,9 @@ public record VectorOptions(
         double epsilon) {
 
     public static final int MAX_DIMENSIONS = 32_768;
+
+    /** The product of two vectors with at most this squared length, and their squared distance, are finite floats. */
+    private static final double MAX_SQUARED_LENGTH = Float.MAX_VALUE / 8.0;
 
     public enum Algorithm {
         FLAT,
@@ -58,5 +65,48 @@ public record VectorOptions(
     /** The size of an encoded vector. */
     public int blobBytes() {
         return dimensions * elementType.bytes();
+    }
+
+    /** @param blob must have {@link #blobBytes} bytes */
+    public double[] decode(ByteString blob) {
+        ByteBuffer bytes = blob.asReadOnlyByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+        var elements = new double[dimensions];
+        for (int i = 0; i < elements.length; i++) {
+            elements[i] = switch (elementType) {
+                case FLOAT32 -> bytes.getFloat();
+                case FLOAT64 -> bytes.getDouble();
+                case FLOAT16 -> halfPrecision(bytes.getShort());
+                case BFLOAT16 -> Float.intBitsToFloat(bytes.getShort() << 16);
+                case INT8 -> bytes.get();
+                case UINT8 -> Byte.toUnsignedInt(bytes.get());
+            };
+        }
+        return elements;
+    }
+
+    /** Whether all elements are numbers, and small enough for distances to be computed with 32-bit floats. */
+    public boolean isInRange(double[] elements) {
+        return squaredLength(elements) <= (metric == Metric.COSINE ? Double.MAX_VALUE : MAX_SQUARED_LENGTH);
+    }
+
+    public static double squaredLength(double[] elements) {
+        double sum = 0;
+        for (double element : elements) {
+            sum += element * element;
+        }
+        return sum;
+    }
+
+    /** Decodes an IEEE 754 binary16 number. */
+    private static double halfPrecision(short bits) {
+        int exponent = bits >> 10 & 0x1f;
+        int fraction = bits & 0x3ff;
+        double magnitude =
+                switch (exponent) {
+                    case 0 -> Math.scalb((double) fraction, -24);
+                    case 0x1f -> fraction == 0 ? Double.POSITIVE_INFINITY : Double.NaN;
+                    default -> Math.scalb((double) (0x400 | fraction), exponent - 25);
+                };
+        return bits < 0 ? -magnitude : magnitude;
     }
 }

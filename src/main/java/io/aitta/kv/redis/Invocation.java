@@ -59,7 +59,7 @@ public final class Invocation extends Arguments {
     }
 
     /** Whether the command is part of a transaction or script. */
-    boolean isNested() {
+    public boolean isNested() {
         return isNested;
     }
 

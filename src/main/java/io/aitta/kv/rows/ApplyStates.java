@@ -30,6 +30,11 @@ public final class ApplyStates {
         var following = followingOf(state);
         for (Change change : effects.getChangesList()) {
             following = LiveImportState.after(following, change);
+            if (change.hasIndex() && !change.getIndex().getRow().equals(IndexRows.SEAL)) {
+                state.setIndexesRevision(change.getIndex().getLeavesNone() ? 0 : effects.getRevision());
+            } else if (RowLayout.deletesAllKeys(change)) {
+                state.clearIndexesRevision();
+            }
             if (change.getFieldCount() > 0 || RowLayout.deletesAllKeys(change)) {
                 state.setMayHoldCollections(change.getFieldCount() > 0);
             }

@@ -33,6 +33,8 @@ import java.util.function.BiConsumer;
  * <p>The {@code slot} numbers the rows of one session, and is not a hash slot. It has four bytes. The {@code time}, in
  * Unix milliseconds, has eight. Both are big-endian.
  *
+ * <p>The definitions of search indexes are rows of type 9 in bucket 0: see {@link IndexRows}.
+ *
  * <p>{@link #rowsOf} is all that a replica does to apply a log entry. It reads nothing and cannot fail.
  */
 public final class RowLayout {
@@ -41,6 +43,7 @@ public final class RowLayout {
     public static final byte VALUE = 3;
     public static final byte EXPIRY = 4;
     public static final byte ORDERED = 5;
+    public static final byte INDEXES = 9;
 
     /** The length of the prefix of every row key: one byte for the bucket and one for the row type. */
     public static final int PREFIX_BYTES = 2;
@@ -107,6 +110,9 @@ public final class RowLayout {
         for (var name : change.getDroppedFieldsList()) {
             rows.delete(field(key, name));
         }
+        if (change.hasIndex()) {
+            IndexRows.write(change.getIndex(), rows);
+        }
         switch (change.getKind()) {
             case SET, EXPIRY_CHANGED, FIELDS_CHANGED -> writeValue(change, rows);
             case DELETE, EXPIRED -> rows.delete(value(key));
@@ -125,7 +131,7 @@ public final class RowLayout {
         if (deletesAllKeys(change)) {
             // Delete all rows of the partition except the sessions, which sort first.
             var slots = SlotRanges.decode(change.getSlots());
-            rows.deleteRange(end(slots.firstBucket(), SESSION), end(slots.lastBucket(), EXPIRY));
+            IndexRows.deleteAllButSeal(end(slots.firstBucket(), SESSION), end(slots.lastBucket(), EXPIRY), rows);
         }
         var span = new KeySpan(change.getKey(), change.getTo());
         for (int bucket : change.getDroppedBucketsList()) {

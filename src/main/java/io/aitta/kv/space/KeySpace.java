@@ -2,6 +2,7 @@ package io.aitta.kv.space;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.proto.record.v1.IndexChange;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -275,6 +276,11 @@ public abstract class KeySpace {
      * @return the number of its subscribers, as far as this node knows them
      */
     public abstract int publish(Publication message);
+
+    /** Writes or deletes a row of the search indexes' definitions. Only on the primary. */
+    public void changeIndex(IndexChange change) {
+        throw new IllegalStateException("a read has tried to change a search index");
+    }
 
     // ---- importing from a Redis server: see LiveImportState ----------------------------------------------------
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import org.jspecify.annotations.Nullable;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
@@ -90,6 +91,7 @@ public final class LocalReplica implements SnapshotSource {
     private volatile ActorRef<ReplicaLog.Command> log;
 
     private volatile History history = new History();
+    private volatile @Nullable IndexFollower indexer;
     private volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
 
     /** @param node the replicas of the node, which need not include this one yet */
@@ -305,6 +307,15 @@ public final class LocalReplica implements SnapshotSource {
     void applied(Entry entry) {
         appliedListeners.forEach(listener -> listener.accept(entry));
         node.publications().applied(id, entry, isPrimary());
+    }
+
+    /** Null unless the partition has search indexes. */
+    public @Nullable IndexFollower indexer() {
+        return indexer;
+    }
+
+    public void setIndexer(@Nullable IndexFollower follower) {
+        indexer = follower;
     }
 
     // ---- the inputs of an evaluation ----------------------------------------------------------------------------

@@ -273,6 +273,11 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
+    public CompletionStage<SearchReply> search(PartitionId partition, Query.Search query, long deadlineNanos) {
+        return bulkRead(partition, query, ReadLevel.STRONG, deadlineNanos).thenApply(SearchReply.class::cast);
+    }
+
+    @Override
     public void release(PartitionId partition, String snapshot) {
         if (!snapshot.isEmpty()) {
             bulkRead(partition, new Query.Release(snapshot), ReadLevel.EVENTUAL, nowNanos() + RELEASE_NANOS);

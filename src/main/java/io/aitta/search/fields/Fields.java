@@ -41,6 +41,9 @@ public final class Fields {
     /** A numeric doc value: the key's expiry time in Unix milliseconds, or {@link Long#MAX_VALUE}. */
     public static final String EXPIRES = "expires";
 
+    /** A LongField: when the first indexed hash field expires. Only in documents that have such a field. */
+    public static final String STALE = "stale";
+
     private static final String MISSING = "missing";
 
     private Fields() {}

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import java.util.function.BooleanSupplier;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
@@ -266,6 +267,30 @@ class CachedRows {
             } finally {
                 engine.db().releaseSnapshot(snapshot);
             }
+        }
+    }
+
+    /** Like {@link #atSnapshot}, for reads that continue after the call. Called inside the guard. */
+    final ReplicaStore.Snapshot openSnapshot(BooleanSupplier isIntact) {
+        while (true) {
+            var at = state;
+            var snapshot = engine.db().getSnapshot();
+            // During a write-through, RocksDB's rows may be ahead of the apply state.
+            if (isCurrent(at.generation) && (at.epoch != BYPASS || isUnchangedSince(at))) {
+                var options = new ReadOptions().setSnapshot(snapshot);
+                return new PinnedRows(engine, at.active.applyState(), options, () -> reader(at, options), isIntact);
+            }
+            engine.db().releaseSnapshot(snapshot);
+        }
+    }
+
+    /** Waits for a write-through in progress, and returns whether the state is still the given one. */
+    private boolean isUnchangedSince(State at) {
+        writing.lock();
+        try {
+            return state == at;
+        } finally {
+            writing.unlock();
         }
     }
 

@@ -48,7 +48,7 @@ public final class ContentDigest {
     void add(byte[] key, byte[] row) {
         var kind =
                 switch (RowLayout.typeOf(key)) {
-                    case RowLayout.VALUE, RowLayout.FIELD, RowLayout.ORDERED -> values;
+                    case RowLayout.VALUE, RowLayout.FIELD, RowLayout.ORDERED, RowLayout.INDEXES -> values;
                     case RowLayout.SESSION -> sessions;
                     case RowLayout.EXPIRY -> expiry;
                     default ->

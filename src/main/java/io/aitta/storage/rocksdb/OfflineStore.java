@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.proto.record.v1.StoredIndex;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
@@ -72,7 +73,7 @@ public final class OfflineStore {
         @Nullable
         ApplyStateRecord applyState;
 
-        final long[] kinds = new long[RowLayout.ORDERED + 1];
+        final long[] kinds = new long[RowLayout.INDEXES + 1];
         /**
          * The number of separate collection rows that the replica should have, according to the headers of its keys.
          */
@@ -280,6 +281,7 @@ public final class OfflineStore {
                     case RowLayout.SESSION -> "the session row " + quoted(rest);
                     case RowLayout.EXPIRY -> "an entry of the expiry index";
                     case RowLayout.ORDERED -> "the ordered index's copy of key " + quoted(rest);
+                    case RowLayout.INDEXES -> "the search index row " + quoted(rest);
                     default -> name(key);
                 };
         try {
@@ -287,6 +289,7 @@ public final class OfflineStore {
                 case RowLayout.VALUE -> value(replica, where, rest, StoredValue.parseFrom(row));
                 case RowLayout.FIELD -> StoredField.parseFrom(row);
                 case RowLayout.SESSION -> StoredSession.parseFrom(row);
+                case RowLayout.INDEXES -> StoredIndex.parseFrom(row);
                 case RowLayout.EXPIRY -> ExpiryEntry.of(key);
                 case RowLayout.ORDERED -> {
                     byte[] original = RowKeys.row(replica.validApplyState().getDataId(), RowLayout.value(rest));

@@ -119,6 +119,14 @@ public interface ReplicaStore {
     }
 
     /**
+     * The rows as of now, for reads of single keys on any thread. Unlike a {@link View}, it is cheap to open, but keeps
+     * recently written rows on the heap. So it must be closed within seconds.
+     */
+    default Snapshot snapshot() {
+        throw new UnsupportedOperationException("this store has no snapshots");
+    }
+
+    /**
      * Estimates how many keys are selected, and how large they and their values are, without the rows of
      * collections.
      *
@@ -145,6 +153,23 @@ public interface ReplicaStore {
      * Creates a staging area for an incoming snapshot, next to the live data. Any previous staging area is discarded.
      */
     Staging stage();
+
+    /** See {@link #snapshot}. Thread-safe, but must not be closed during a read. */
+    interface Snapshot extends AutoCloseable {
+        ApplyStateRecord applyState();
+
+        /** A reader for the calling thread. */
+        RowReader rows();
+
+        /**
+         * False if a split, a drop or an installed snapshot may have taken rows away since this snapshot was opened.
+         * Reads then throw {@link RowReader.Failure}.
+         */
+        boolean isIntact();
+
+        @Override
+        void close();
+    }
 
     /** The rows as of one point in time. Not thread-safe. */
     interface View extends AutoCloseable {

@@ -282,6 +282,14 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
+    public Snapshot snapshot() {
+        return withReadLock("take a snapshot", () -> {
+            long stamp = rows.tryOptimisticRead();
+            return cached.openSnapshot(() -> rows.validate(stamp));
+        });
+    }
+
+    @Override
     public View view() {
         return withReadLock("begin a view", () -> store.viewOf(snapshot(false)));
     }

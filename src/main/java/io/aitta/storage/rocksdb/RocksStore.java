@@ -83,6 +83,11 @@ public final class RocksStore implements Store {
         return workMemory.usedBytes();
     }
 
+    /** Shrinks the row cache by this many bytes, until the next call: see {@link HeapShare#SEARCH}. */
+    public void lendRowCache(long bytes) {
+        cache.lend(bytes);
+    }
+
     /** How many bytes of {@link HeapShare#ROW_CACHE} are in use. */
     public long rowCacheBytes() {
         var statistics = cache.statistics();

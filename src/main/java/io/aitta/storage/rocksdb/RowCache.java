@@ -101,6 +101,7 @@ class RowCache {
     final LongAdder misses = new LongAdder();
 
     private final long maxDirtyBytes;
+    private final long maxCleanBytes;
     private final Executor background;
     private final Set<CachedRows> replicas = ConcurrentHashMap.newKeySet();
     private final AtomicLong lastReplica = new AtomicLong();
@@ -125,8 +126,9 @@ class RowCache {
         this.admission = admission;
         this.background = background;
         maxDirtyBytes = Math.min(bytes / 4, MAX_DIRTY_BYTES);
+        maxCleanBytes = bytes - maxDirtyBytes;
         clean = Caffeine.newBuilder()
-                .maximumWeight(bytes - maxDirtyBytes)
+                .maximumWeight(maxCleanBytes)
                 .<Key, Clean>weigher((key, copy) -> CLEAN_ROW_OVERHEAD + key.row().length + copy.bytes())
                 // Evict on the calling thread: waking another thread would cost more than the eviction.
                 .executor(Runnable::run)
@@ -156,6 +158,11 @@ class RowCache {
     /** Forgets a replica that has no dirty rows. Its clean ones are left to eviction. */
     final void remove(CachedRows rows) {
         replicas.remove(rows);
+    }
+
+    /** Keeps this much of the memory for clean rows free, as far as there is any, until the next call. */
+    final void lend(long bytes) {
+        clean.policy().eviction().ifPresent(limit -> limit.setMaximum(Math.max(0, maxCleanBytes - bytes)));
     }
 
     final boolean isEnabled() {

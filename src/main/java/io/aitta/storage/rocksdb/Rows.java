@@ -94,7 +94,7 @@ final class Rows {
                 ? Integer.MAX_VALUE
                 : switch (key.byteAt(1)) {
                     case RowLayout.SESSION -> 1 + Integer.BYTES;
-                    case RowLayout.VALUE, RowLayout.ORDERED -> 1;
+                    case RowLayout.VALUE, RowLayout.ORDERED, RowLayout.INDEXES -> 1;
                     case RowLayout.FIELD -> 1 + 2;
                     case RowLayout.EXPIRY -> Long.BYTES + 1;
                     default -> Integer.MAX_VALUE;

@@ -1,5 +1,6 @@
 package io.aitta.api.redis.commands;
 
+import io.aitta.api.redis.Modules;
 import io.aitta.api.redis.ClientCommands;
 import io.aitta.api.redis.Command;
 import io.aitta.api.redis.Command.Handler;
@@ -76,6 +77,14 @@ public final class CommandTable {
         addExclusive("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
         addExclusive("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);
         addExclusive("scan", -2, Right.READ, Keys.TABLE, ScanCommands::scan);
+
+        // Search. A search is exclusive, so that it sees the earlier writes of its connection.
+        add("ft.create", -2, Right.WRITE, Keys.NONE, SearchCommands::create);
+        addExclusive("ft.aggregate", -3, Right.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.cursor", -4, Right.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.info", 2, Right.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.search", -3, Right.READ, Keys.NONE, SearchCommands::search);
+        add("module", -2, Right.ANY_TOKEN, Keys.NONE, Modules::module);
 
         // Transactions. This WATCH replaces the data command of the same name, which it calls to read the keys'
         // versions.

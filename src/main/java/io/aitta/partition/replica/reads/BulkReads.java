@@ -61,7 +61,16 @@ public final class BulkReads implements BulkReader {
     private final OpenScans openScans;
     private final Executor executor;
 
+    private final BulkReader searches;
+
+    /** For a node that serves no searches. */
     public BulkReads(LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system) {
+        this(replicas, settings, system, (replica, query, level, deadlineNanos, then) -> false);
+    }
+
+    /** @param searches serves {@link Query.Search}, on threads of its own */
+    public BulkReads(LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system, BulkReader searches) {
+        this.searches = searches;
         var dispatcher = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
         this.replicas = replicas;
         this.openScans = new OpenScans(settings.snapshots(), settings.keep(), System::nanoTime);
@@ -79,6 +88,9 @@ public final class BulkReads implements BulkReader {
             ReadLevel level,
             long deadlineNanos,
             Consumer<Optional<BulkReply>> then) {
+        if (query instanceof Query.Search) {
+            return searches.tryStart(replica, query, level, deadlineNanos, then);
+        }
         if (!query.snapshot().isEmpty()) {
             withSnapshot(replica, query, level, reopen(replica, query), then);
             return true;

@@ -86,6 +86,11 @@ public final class RequestCodec {
             return read.setKeys(Read.Keys.newBuilder().addAllGets(keys.gets()));
         } else if (query instanceof ScanQuery scan) {
             return read.setScan(encode(scan));
+        } else if (query instanceof Query.Search search) {
+            return read.setSearch(Read.Search.newBuilder()
+                    .addAllArguments(search.arguments())
+                    .setResp3(search.isResp3())
+                    .setMaxReplyBytes(search.maxReplyBytes()));
         } else if (query instanceof Query.Count count) {
             return read.setCount(encode(count.selection()));
         } else if (query instanceof Query.Changes changes) {
@@ -107,6 +112,11 @@ public final class RequestCodec {
             case CHANGES ->
                 new Query.Changes(
                         changes.getAfter(), decode(changes.getSpan()), changes.getMaxBytes(), changes.getLongPoll());
+            case SEARCH ->
+                new Query.Search(
+                        read.getSearch().getArgumentsList(),
+                        read.getSearch().getResp3(),
+                        read.getSearch().getMaxReplyBytes());
             case RELEASE -> new Query.Release(read.getRelease());
             case QUERY_NOT_SET -> throw new IllegalArgumentException("a request of an unknown kind");
         };

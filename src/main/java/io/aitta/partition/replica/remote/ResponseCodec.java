@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.remote;
 
+import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.SlotRanges;
@@ -130,6 +131,8 @@ final class ResponseCodec {
             return result.setKeptAfter(kept.oldestAfter())
                     .setIndex(kept.index())
                     .setSlots(SlotRanges.encode(kept.slots()));
+        } else if (reply instanceof SearchReply.Answered answered) {
+            return result.setSearch(answered.reply());
         } else if (reply instanceof CountReply.Counted counted) {
             var estimate = counted.estimate();
             return result.setIndex(counted.index())
@@ -160,6 +163,7 @@ final class ResponseCodec {
             case CHANGES ->
                 new ChangesReply.Page(
                         decode(result.getChanges()), index, result.getTerm(), result.getTimestampMillis(), slots);
+            case SEARCH -> new SearchReply.Answered(result.getSearch());
             case KEPT_AFTER -> new ChangesReply.Kept(result.getKeptAfter(), index, slots);
             case ESTIMATE ->
                 new CountReply.Counted(

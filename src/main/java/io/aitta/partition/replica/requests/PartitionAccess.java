@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.requests;
 
+import io.aitta.proto.v1.RedisReply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -181,7 +182,7 @@ public interface PartitionAccess {
 
     /** The response to a request of any kind that has had no effect, with the reason. */
     record Rejection(ErrorReason reason, String message)
-            implements WriteReply, GetReply, ScanReply, ChangesReply, CountReply {
+            implements WriteReply, GetReply, ScanReply, ChangesReply, CountReply, SearchReply {
         /**
          * The rejection when too few nodes can be reached.
          *
@@ -497,4 +498,14 @@ public interface PartitionAccess {
 
     /** Estimates the number and the size of the selected keys. WRONG_PARTITION if the partition lacks any of the slots. */
     CompletionStage<CountReply> count(PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos);
+
+    sealed interface SearchReply extends BulkReply {
+        /** @param reply may be an error */
+        record Answered(RedisReply reply) implements SearchReply {}
+    }
+
+    /** Runs a command on a search index of the primary, which then includes every acknowledged write. */
+    default CompletionStage<SearchReply> search(PartitionId partition, Query.Search query, long deadlineNanos) {
+        return CompletableFuture.completedFuture(new Rejection(ErrorReason.INTERNAL, "searches are not available"));
+    }
 }

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.requests;
 
+import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
@@ -7,7 +8,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 
 /** What a {@code Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
-public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release {
+public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release, Query.Search {
     /**
      * The {@code SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
      * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.
@@ -37,4 +38,12 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
 
     /** Closes a snapshot. The response is SCAN_EXPIRED, as it is for all later queries that name this snapshot. */
     record Release(String snapshot) implements Query {}
+
+    /**
+     * A command that needs a search index, such as FT.SEARCH. Since cluster version 3.
+     *
+     * @param arguments the command's name in lower case, and its arguments
+     * @param isResp3 whether the reply takes the form that Redis uses in RESP3
+     */
+    record Search(List<ByteString> arguments, boolean isResp3, int maxReplyBytes) implements Query {}
 }

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Decides at each checkpoint how much of its binlog each replica of the node retains ({@link RetentionPlan}), and how
  * far a peer must lag for a snapshot to be cheaper than the binlog. Secondaries retain as much as primaries, because
- * they may take over. The known readers are the other members of a group, and the next incremental backup. The entries
+ * they may take over. The known readers are the other members of a group, the next incremental backup, and the search indexer. The entries
  * that the {@link CatchUpPolicy} has pinned for the receiver of a snapshot are not removed. Used only by the
  * {@link Checkpointer}.
  */
@@ -110,6 +110,10 @@ public class BinlogRetention {
         if (backupMillis > 0 && !replica.id().equals(PartitionId.META)) {
             history.indexBeforeTime(backupMillis)
                     .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
+        }
+        var indexer = replica.indexer();
+        if (indexer != null) {
+            readers.add(new Reader("the search indexer", indexer.neededAfter()));
         }
         readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
         long neededAfter = readers.stream().mapToLong(Reader::neededAfter).min().orElse(Long.MAX_VALUE);

@@ -140,6 +140,9 @@ class DiskWaitsTest extends LiveGroup {
         lines.add("json.set j $ {\"n\":1,\"s\":\"\",\"a\":["
                 + repeated(9_000, i -> i + ",").replace(" ", "") + "0]}");
         lines.addAll(ON_LARGE_VALUES.lines().toList());
+        lines.add("ft.create i prefix 1 h schema e1 tag; ft.alter i schema add e2 tag; ft.aliasadd a i; ft._list");
+        lines.add("ft.aliasupdate a i; ft._definitions; ft.aliasdel a; ft.dropindex i; ft.create i schema e1 tag");
+        lines.add("ft._seal; ft.drop i keepdocs");
 
         var untested =
                 DataCommands.all().stream().map(DataCommand::name).collect(Collectors.toCollection(TreeSet::new));

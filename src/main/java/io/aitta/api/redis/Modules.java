@@ -1,0 +1,49 @@
+package io.aitta.api.redis;
+
+import io.aitta.common.Feature;
+import io.aitta.kv.redis.RedisException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** MODULE LIST. JSON and search are built in, but libraries look for Redis's modules before they use the commands. */
+public final class Modules {
+
+    /** 2.10.0 and 2.8.0: the versions that Redis Stack 7.4 has. Libraries choose their syntax by these numbers. */
+    private static final int SEARCH_VERSION = 21_000;
+
+    private static final int JSON_VERSION = 20_800;
+
+    private Modules() {}
+
+    public static Plan module(Request request) {
+        if (!request.word(1).equals("LIST")) {
+            throw new RedisException("ERR Aitta cannot load modules; only MODULE LIST is supported");
+        }
+        request.requireSize(2);
+        return Reply.of(list(request));
+    }
+
+    /** The modules whose commands the cluster version enables. */
+    static List<Map<String, Object>> list(Request request) {
+        int clusterVersion = request.routes().topology().getClusterVersion();
+        var modules = new ArrayList<Map<String, Object>>();
+        if (Feature.SEARCH.isEnabledAt(clusterVersion)) {
+            modules.add(describe("search", SEARCH_VERSION));
+        }
+        if (Feature.JSON.isEnabledAt(clusterVersion)) {
+            modules.add(describe("ReJSON", JSON_VERSION));
+        }
+        return modules;
+    }
+
+    private static Map<String, Object> describe(String name, int version) {
+        var module = new LinkedHashMap<String, Object>();
+        module.put("name", name);
+        module.put("ver", version);
+        module.put("path", "");
+        module.put("args", List.of());
+        return module;
+    }
+}

@@ -1,0 +1,280 @@
+package io.aitta.kv.indexes;
+
+import static io.aitta.kv.redis.DataCommand.Access.ADMIN;
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.redis.Invocation;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Registry;
+import io.aitta.kv.redis.Replies;
+import io.aitta.kv.rows.IndexRows;
+import io.aitta.kv.rows.IndexRows.Kind;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.space.KeySpace;
+import io.aitta.proto.record.v1.IndexChange;
+import io.aitta.proto.record.v1.StoredIndex;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The commands that change or list the definitions of search indexes. They only write {@link IndexRows}: each replica
+ * notices the change in its log, and builds or deletes its own copy of the index.
+ */
+public final class IndexCommands {
+
+    public static final String ONE_PARTITION = "ERR search indexes need a table with one partition, and this table is split or about to be;"
+            + " create another with 'aitta table create NAME --single-partition'";
+
+    /** Each replica keeps all names and definitions on its heap. */
+    private static final int MAX_NAME_BYTES = 1 << 10;
+
+    private static final int MAX_DEFINITION_BYTES = 256 << 10;
+
+    private IndexCommands() {}
+
+    public static void register(Registry registry) {
+        add(registry, "ft.create", -2, GROW, IndexCommands::create);
+        add(registry, "ft.alter", -5, GROW, IndexCommands::alter);
+        add(registry, "ft.dropindex", -2, SHRINK, call -> drop(call, hasOption(call, "DD")));
+        add(registry, "ft.drop", -2, SHRINK, call -> drop(call, !hasOption(call, "KEEPDOCS")));
+        add(registry, "ft.aliasadd", 3, GROW, call -> setAlias(call, false));
+        add(registry, "ft.aliasupdate", 3, GROW, call -> setAlias(call, true));
+        add(registry, "ft.aliasdel", 2, SHRINK, IndexCommands::deleteAlias);
+        add(registry, "ft._list", 1, READ, IndexCommands::list);
+        add(registry, "ft._definitions", 1, READ, IndexCommands::definitions);
+        add(registry, "ft._seal", 1, ADMIN, IndexCommands::seal);
+    }
+
+    private static void add(
+            Registry registry, String name, int arity, DataCommand.Access access, DataCommand.Definition definition) {
+        registry.add(name, arity, access, Keys.NONE, call -> {
+            if (call.isNested()) {
+                throw notNested(call);
+            }
+            return definition.prepare(call);
+        });
+    }
+
+    /** The error for an FT command in a transaction or script. It aborts the whole request. */
+    public static RedisException notNested(Arguments call) {
+        return RedisException.limit(call.word(0) + " can be part of no transaction or script; send it by itself");
+    }
+
+    private static Action create(Invocation call) {
+        var name = name(call, 1);
+        var arguments = checked(call.from(2));
+        return keys -> {
+            if (!keys.slots().equals(SlotRange.ALL)
+                    || IndexRows.get(keys.rows(), IndexRows.SEAL).isPresent()) {
+                throw new RedisException(ONE_PARTITION);
+            } else if (resolve(keys, name).isPresent()) {
+                throw new RedisException("Index already exists");
+            }
+            define(keys, name, arguments);
+            return Replies.OK;
+        };
+    }
+
+    private static Action alter(Invocation call) {
+        if (call.word(2).equals("SKIPINITIALSCAN")) {
+            throw Words.unsupported("SKIPINITIALSCAN", "an index always covers the existing keys");
+        } else if (!call.word(2).equals("SCHEMA")) {
+            throw new RedisException("ALTER must be followed by SCHEMA");
+        } else if (!call.word(3).equals("ADD")) {
+            throw new RedisException("Unknown action passed to ALTER SCHEMA");
+        }
+        return keys -> {
+            var name = require(keys, call.bytes(1));
+            var old = stored(keys, name).getArgumentsList();
+            var arguments = new ArrayList<>(old);
+            arguments.addAll(call.from(4));
+            var fields = SchemaParser.parse(old).fields();
+            // A new field with the name of an option, such as SORTABLE, would be read as part of the last old field.
+            if (!SchemaParser.parse(arguments).fields().subList(0, fields.size()).equals(fields)) {
+                throw new RedisException("Invalid field type for field `" + call.text(4) + "`");
+            }
+            define(keys, name, checked(arguments));
+            return Replies.OK;
+        };
+    }
+
+    private static void define(KeySpace keys, ByteString name, List<ByteString> arguments) {
+        write(keys, Kind.INDEX.row(name), StoredIndex.newBuilder().addAllArguments(arguments));
+    }
+
+    private static boolean hasOption(Invocation call, String option) {
+        if (call.size() > 3) {
+            throw call.wrongArity();
+        }
+        // Clients of the old FT.DROP send an empty argument instead of leaving the option out.
+        boolean isGiven = call.size() == 3 && !call.bytes(2).isEmpty();
+        if (isGiven && !call.word(2).equals(option)) {
+            throw new RedisException("Unknown argument");
+        }
+        return isGiven;
+    }
+
+    private static Action drop(Invocation call, boolean deletesDocuments) {
+        return keys -> {
+            var name = require(keys, call.bytes(1));
+            var rows = new ArrayList<ByteString>();
+            IndexRows.forEach(keys.rows(), Kind.ALIAS, (alias, row) -> {
+                if (row.getAliasOf().equals(name)) {
+                    rows.add(Kind.ALIAS.row(alias));
+                }
+            });
+            if (deletesDocuments) {
+                deleteDocuments(call, keys, SchemaParser.parse(stored(keys, name).getArgumentsList()));
+            }
+            rows.forEach(row -> delete(keys, row));
+            keys.changeIndex(IndexChange.newBuilder()
+                    .setRow(Kind.INDEX.row(name))
+                    .setLeavesNone(!IndexRows.hasOtherIndex(keys.rows(), name))
+                    .build());
+            return Replies.OK;
+        };
+    }
+
+    /** As in Redis, a key that could not be indexed is no document, and stays. */
+    private static void deleteDocuments(Invocation call, KeySpace keys, Schema schema) {
+        var reader = new DocumentReader(schema);
+        for (int bucket = 0; bucket < KeyHash.BUCKETS; bucket++) {
+            var covered = new LinkedHashSet<ByteString>();
+            for (var prefix : schema.prefixes()) {
+                keys.forEachKey(bucket, KeySpan.ofPrefix(prefix), (key, value) -> covered.add(call.hold(key)));
+            }
+            for (var key : covered) {
+                if (reader.read(keys, key, keys.nowMillis()) instanceof Source.Values) {
+                    keys.delete(key);
+                }
+            }
+            call.releaseHeld();
+        }
+    }
+
+    private static Action setAlias(Invocation call, boolean replaces) {
+        var alias = name(call, 1);
+        return keys -> {
+            var index = call.bytes(2);
+            if (IndexRows.get(keys.rows(), Kind.INDEX.row(index)).isEmpty()) {
+                throw new RedisException("Unknown index name (or name is an alias itself)");
+            } else if (IndexRows.get(keys.rows(), Kind.INDEX.row(alias)).isPresent()) {
+                throw new RedisException("Alias conflicts with an existing index name");
+            } else if (!replaces && resolve(keys, alias).isPresent()) {
+                throw new RedisException("Alias already exists");
+            }
+            write(keys, Kind.ALIAS.row(alias), StoredIndex.newBuilder().setAliasOf(index));
+            return Replies.OK;
+        };
+    }
+
+    private static Action deleteAlias(Invocation call) {
+        return keys -> {
+            var row = Kind.ALIAS.row(call.bytes(1));
+            if (IndexRows.get(keys.rows(), row).isEmpty()) {
+                throw new RedisException("Alias does not exist");
+            }
+            delete(keys, row);
+            return Replies.OK;
+        };
+    }
+
+    private static Action list(Invocation call) {
+        return keys -> {
+            var names = Replies.set();
+            IndexRows.forEach(
+                    keys.rows(), Kind.INDEX, (name, row) -> names.addElements(call.holdReply(Replies.bulk(name))));
+            return names.build();
+        };
+    }
+
+    /** Aitta's own FT._DEFINITIONS: the commands that create all indexes and aliases again, each as an array. */
+    private static Action definitions(Invocation call) {
+        return keys -> {
+            var commands = Replies.array();
+            for (var kind : Kind.values()) {
+                IndexRows.forEach(
+                        keys.rows(),
+                        kind,
+                        (name, row) -> commands.addElements(call.holdReply(Replies.bulks(command(kind, name, row)))));
+            }
+            return commands.build();
+        };
+    }
+
+    private static List<ByteString> command(Kind kind, ByteString name, StoredIndex row) {
+        var words = new ArrayList<>(
+                List.of(ByteString.copyFromUtf8(kind == Kind.INDEX ? "FT.CREATE" : "FT.ALIASADD"), name));
+        words.addAll(kind == Kind.INDEX ? row.getArgumentsList() : List.of(row.getAliasOf()));
+        return words;
+    }
+
+    /**
+     * Aitta's own FT._SEAL, which precedes a table's first split. The reply is the number of indexes. If it is 0, the
+     * partition rejects FT.CREATE from now on. So the order of the log decides a race between an index and a split.
+     */
+    private static Action seal(Invocation call) {
+        return keys -> {
+            int[] indexes = {0};
+            IndexRows.forEach(keys.rows(), Kind.INDEX, (name, row) -> indexes[0]++);
+            if (indexes[0] == 0) {
+                write(keys, IndexRows.SEAL, StoredIndex.newBuilder());
+            }
+            return Replies.integer(indexes[0]);
+        };
+    }
+
+    /** The name of the index that has this name or alias. */
+    private static Optional<ByteString> resolve(KeySpace keys, ByteString name) {
+        return IndexRows.get(keys.rows(), Kind.INDEX.row(name)).isPresent()
+                ? Optional.of(name)
+                : IndexRows.get(keys.rows(), Kind.ALIAS.row(name)).map(StoredIndex::getAliasOf);
+    }
+
+    private static ByteString require(KeySpace keys, ByteString name) {
+        return resolve(keys, name).orElseThrow(() -> new RedisException("Unknown Index name"));
+    }
+
+    private static StoredIndex stored(KeySpace keys, ByteString name) {
+        return IndexRows.get(keys.rows(), Kind.INDEX.row(name)).orElseThrow();
+    }
+
+    private static void write(KeySpace keys, ByteString row, StoredIndex.Builder value) {
+        keys.changeIndex(IndexChange.newBuilder()
+                .setRow(row)
+                .setValue(value.setId(keys.version()))
+                .build());
+    }
+
+    private static void delete(KeySpace keys, ByteString row) {
+        keys.changeIndex(IndexChange.newBuilder().setRow(row).build());
+    }
+
+    private static ByteString name(Invocation call, int position) {
+        if (call.bytes(position).size() > MAX_NAME_BYTES) {
+            throw RedisException.tooLarge("name of an index", MAX_NAME_BYTES);
+        }
+        return call.bytes(position);
+    }
+
+    private static List<ByteString> checked(List<ByteString> arguments) {
+        if (arguments.stream().mapToLong(word -> word.size() + 2).sum() > MAX_DEFINITION_BYTES) {
+            throw RedisException.tooLarge("definition of an index", MAX_DEFINITION_BYTES);
+        }
+        if (SchemaParser.parse(arguments).isJson()) {
+            throw Words.unsupported("ON JSON", "use hashes");
+        }
+        return arguments;
+    }
+}

@@ -1,0 +1,85 @@
+package io.aitta.search.fields;
+
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** The time and the heap that one query may use. A query that exceeds either fails as a whole. Not thread-safe. */
+public final class QueryBudget {
+
+    /** Memory is claimed in steps of this size, and the first step needs no claim. */
+    private static final int STEP_BYTES = 256 << 10;
+
+    private final LongSupplier clock;
+    private final WorkMemory.Claim memory;
+    private final long maxHeapBytes;
+    private final int maxReplyBytes;
+    private long deadlineNanos;
+    private long heldBytes;
+    private long grantedBytes = STEP_BYTES;
+
+    /**
+     * @param clock monotonic, in nanoseconds
+     * @param memory the caller closes the claim after the query
+     * @param maxHeapBytes the limit for this query, even if it is the only one
+     */
+    public QueryBudget(
+            LongSupplier clock, long deadlineNanos, WorkMemory.Claim memory, long maxHeapBytes, int maxReplyBytes) {
+        this.clock = clock;
+        this.deadlineNanos = deadlineNanos;
+        this.memory = memory;
+        this.maxHeapBytes = maxHeapBytes;
+        this.maxReplyBytes = maxReplyBytes;
+    }
+
+    /** Applies the option TIMEOUT, which can only shorten the time. 0 changes nothing. */
+    public void limitTo(long millis) {
+        long now = clock.getAsLong();
+        long nanos = TimeUnit.MILLISECONDS.toNanos(millis);
+        if (millis > 0 && nanos < deadlineNanos - now) {
+            deadlineNanos = now + nanos;
+        }
+    }
+
+    public boolean isLate() {
+        return clock.getAsLong() - deadlineNanos >= 0;
+    }
+
+    /** @throws RedisException with Redis's text, if the deadline has passed */
+    public void checkTime() {
+        if (isLate()) {
+            throw new RedisException(ErrorReason.REQUEST_TOO_SLOW, "Timeout limit was reached");
+        }
+    }
+
+    /**
+     * Accounts for memory that the query is about to keep.
+     *
+     * @throws RedisException if the query needs more than any query may have
+     * @throws WorkMemory.Exhausted if other queries hold the memory now
+     */
+    public void hold(long bytes) {
+        heldBytes += bytes;
+        if (heldBytes > maxHeapBytes) {
+            throw RedisException.limit("the query needs more than " + (maxHeapBytes >> 20)
+                    + " MiB of memory; select fewer documents or fields, or give the node a larger heap");
+        }
+        if (heldBytes > grantedBytes) {
+            long more = heldBytes - grantedBytes + STEP_BYTES;
+            memory.add(more);
+            grantedBytes += more;
+        }
+    }
+
+    /** Gives back memory that was accounted for with {@link #hold}. */
+    public void release(long bytes) {
+        heldBytes -= bytes;
+    }
+
+    /** The limit for the size of the reply. */
+    public int maxReplyBytes() {
+        return maxReplyBytes;
+    }
+}

@@ -1,0 +1,121 @@
+package io.aitta.search.service;
+
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Queries;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.search.fields.IndexView;
+import io.aitta.search.fields.QueryBudget;
+import io.aitta.search.indexer.Definition;
+import io.aitta.search.indexer.Index;
+import io.aitta.search.lucene.LuceneDocuments;
+import java.io.IOException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
+import org.apache.lucene.index.IndexReader;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs searches on the query threads, each with its budget. Whatever a search throws fails only that search. */
+final class QueryRunner {
+
+    private static final Logger LOG = LoggerFactory.getLogger(QueryRunner.class);
+
+    /** What a search reads. It holds a reference to the reader and to the snapshot. */
+    private record Input(
+            PartitionId partition, Definition definition, IndexInfo info, IndexReader reader, SharedSnapshot snapshot) {
+
+        void release() {
+            snapshot.close();
+            try {
+                reader.decRef();
+            } catch (IOException | RuntimeException failure) {
+                LOG.warn("A reader of a search index of {} was not closed cleanly", partition, failure);
+            }
+        }
+    }
+
+    private final SearchResources node;
+    private final LongSupplier clock;
+
+    QueryRunner(SearchResources node, LongSupplier clock) {
+        this.node = node;
+        this.clock = clock;
+    }
+
+    /**
+     * Called by the indexer while the index agrees with the snapshot. Does not block.
+     *
+     * @param onSuspicion called if the search fails in a way that a corrupt file could explain
+     */
+    void start(
+            PendingSearch search,
+            PartitionId partition,
+            Index<LuceneDocuments> index,
+            SharedSnapshot snapshot,
+            Runnable onSuspicion) {
+        var reader = index.documents().acquireReader();
+        var input = new Input(partition, index.definition(), IndexInfo.of(index, 0), reader, snapshot.retain());
+        try {
+            node.queryThreads().execute(() -> run(search, input, onSuspicion));
+        } catch (RejectedExecutionException stopped) {
+            input.release();
+            search.reject(ErrorReason.STOPPING, "the node is stopping");
+        }
+    }
+
+    private void run(PendingSearch search, Input input, Runnable onSuspicion) {
+        try (var memory = node.queryMemory().claim()) {
+            if (!search.isDone()) {
+                search.delayedBy("the query took too long");
+                search.answer(reply(search, input, memory));
+            }
+        } catch (RedisException error) {
+            search.fail(error);
+        } catch (MeteredRows.LimitExceeded exceeded) {
+            search.fail(new RedisException(exceeded.reason, "ERR " + exceeded.getMessage()));
+        } catch (WorkMemory.Exhausted busy) {
+            search.reject(ErrorReason.OVERLOADED, "other searches are using the node's memory; try again later");
+        } catch (RowReader.Failure failure) {
+            if (input.snapshot().isIntact()) {
+                search.reject(ErrorReason.NO_PRIMARY, "the store could not be read: " + failure.getMessage());
+            } else {
+                search.reroute();
+            }
+        } catch (IOException | RuntimeException | InternalError | StackOverflowError failure) {
+            LOG.warn("A search in {} failed", input.partition(), failure);
+            onSuspicion.run();
+            search.reject(ErrorReason.INTERNAL, "the search failed: " + failure);
+        } finally {
+            input.release();
+        }
+    }
+
+    private RedisReply reply(PendingSearch search, Input input, WorkMemory.Claim memory) throws IOException {
+        var budget =
+                new QueryBudget(clock, search.deadlineNanos, memory, node.queryBytes(), search.query.maxReplyBytes());
+        var snapshot = input.snapshot();
+        // The budget has the deadline, and fails the query with Redis's error.
+        var time = new TimeLimit(Long.MAX_VALUE, () -> {
+            budget.checkTime();
+            return 0;
+        });
+        var rows = MeteredRows.ofRead(snapshot.rows(), SlotRange.ALL, time, memory);
+        var view = new IndexView(
+                input.definition().name().toStringUtf8(),
+                input.definition().schema(),
+                input.reader(),
+                Queries.keys(rows, snapshot.applied().getRevision(), snapshot.nowMillis()),
+                input.info().state().getMayExpire());
+        if (search.isInfo()) {
+            return input.info().countedIn(view).reply(search.query.isResp3());
+        }
+        throw new RedisException("ERR searches are not available yet");
+    }
+}

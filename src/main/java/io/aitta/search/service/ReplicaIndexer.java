@@ -1,0 +1,311 @@
+package io.aitta.search.service;
+
+import com.google.protobuf.ByteString;
+import io.aitta.partition.replica.IndexFollower;
+import io.aitta.partition.replica.LocalReplica;
+import io.aitta.proto.record.v1.IndexesReport;
+import io.aitta.search.indexer.Demand;
+import io.aitta.search.indexer.Index;
+import io.aitta.search.indexer.Indexer;
+import io.aitta.search.indexer.Indexer.Next;
+import io.aitta.search.lucene.LuceneDocuments;
+import io.aitta.search.lucene.LuceneFiles;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the {@link Indexer} of one replica. Its steps never overlap. Whatever a step throws, the indexer is discarded,
+ * and a new one continues from the checkpoint after a pause, as after a restart of the node. The other methods are
+ * thread-safe, and do not block.
+ */
+final class ReplicaIndexer implements IndexFollower {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaIndexer.class);
+
+    /** Entries are collected for this long, unless a search waits. One step for each entry would cost more CPU time. */
+    private static final Duration ENTRY_DELAY = Duration.ofMillis(20);
+
+    private static final Duration TICK = Duration.ofSeconds(1);
+
+    /** A failure that repeats, such as a full disk, costs a verification of the files each time. */
+    private static final Duration MAX_PAUSE = Duration.ofSeconds(30);
+
+    /** A query that keeps failing must not keep the indexer verifying files. */
+    private static final Duration SUSPICION_INTERVAL = Duration.ofMinutes(1);
+
+    private static final Duration REPORT_INTERVAL = Duration.ofMillis(100);
+
+    final LocalReplica replica;
+
+    private final LuceneFiles files;
+    private final SearchResources node;
+    private final QueryRunner queries;
+    private final SerialTask steps;
+    private final BackPressure backPressure;
+    private final Runnable onEntry;
+    private final Queue<PendingSearch> arrived = new ConcurrentLinkedQueue<>();
+    private final Queue<ByteString> suspects = new ConcurrentLinkedQueue<>();
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+
+    private volatile boolean isStopping;
+    private volatile long neededAfter;
+    private volatile long followed;
+    private volatile IndexesReport report = IndexesReport.getDefaultInstance();
+
+    // Only the steps use the following fields.
+    private final List<PendingSearch> waiting = new ArrayList<>();
+    private @Nullable Indexer<LuceneDocuments> indexer;
+    private Duration pause = Duration.ZERO;
+    private long resumeNanos;
+    private long suspicionNanos;
+    private long reportNanos;
+
+    ReplicaIndexer(LocalReplica replica, LuceneFiles files, SearchResources node, QueryRunner queries) {
+        this.replica = replica;
+        this.files = files;
+        this.node = node;
+        this.queries = queries;
+        steps = new SerialTask(node.indexerThreads(), this::step);
+        backPressure = new BackPressure(replica::nowNanos);
+        onEntry = () -> steps.runWithin(ENTRY_DELAY);
+        resumeNanos = replica.nowNanos();
+        suspicionNanos = resumeNanos - SUSPICION_INTERVAL.toNanos();
+        reportNanos = resumeNanos;
+    }
+
+    void start() {
+        replica.setIndexer(this);
+        replica.progress().listeners().add(onEntry);
+        steps.runWithin(Duration.ZERO);
+    }
+
+    /**
+     * @param search has passed the replica's check for a strong read
+     * @return false if this indexer is stopping, and has not accepted the search
+     */
+    boolean submit(PendingSearch search) {
+        arrived.add(search);
+        steps.runWithin(Duration.ZERO);
+        return !(isStopping && arrived.remove(search));
+    }
+
+    /** Commits the indexes, and frees their memory. */
+    CompletableFuture<Void> stop() {
+        isStopping = true;
+        steps.runWithin(Duration.ZERO);
+        return closed;
+    }
+
+    boolean isClosed() {
+        return closed.isDone();
+    }
+
+    // ---- the steps ----------------------------------------------------------------------------------------------
+
+    private void step() {
+        boolean closes = isStopping;
+        for (PendingSearch search; (search = arrived.poll()) != null; ) {
+            waiting.add(search);
+        }
+        waiting.removeIf(PendingSearch::isDone);
+        if (closes) {
+            close();
+        } else if (replica.nowNanos() - resumeNanos < 0) {
+            waiting.forEach(search -> search.delayedBy("the indexer has failed: " + report.getError()));
+            steps.runWithin(Duration.ofNanos(resumeNanos - replica.nowNanos()));
+        } else {
+            backPressure.beginStep();
+            // The searches have arrived before the snapshot is taken, so it has every write that they must see.
+            try (var view = new SharedSnapshot(replica)) {
+                step(view);
+            } catch (RuntimeException | InternalError | OutOfMemoryError failure) {
+                // The JVM reports a failed read of a mapped file as an InternalError.
+                onFailure(failure);
+            }
+        }
+    }
+
+    private void step(SharedSnapshot view) {
+        if (indexer == null) {
+            indexer = new Indexer<>(files, node.documentMemory(), node.pendingMemory(), replica::nowNanos);
+        }
+        var current = indexer;
+        verifySuspect(current);
+        var demands = new LinkedHashMap<ByteString, Searches>();
+        for (var search : waiting) {
+            demands.computeIfAbsent(search.indexName(), name -> new Searches(name, view, new ArrayList<>()))
+                    .searches()
+                    .add(search);
+        }
+        waiting.clear();
+        var next = runStep(current, view, demands);
+        followed = current.followed();
+        neededAfter = current.checkpointIndex();
+        backPressure.endStep(current.indexedKeys(), current.laggingKeys());
+        publishReport(current, next != Next.NOW && demands.isEmpty());
+        if (current.hasStarted() && current.indexes().isEmpty()) {
+            // The node deletes the checkpoint, and a later FT.CREATE gets a new indexer.
+            stop();
+        } else if (next != Next.NEVER || !demands.isEmpty()) {
+            steps.runWithin(next == Next.NOW ? Duration.ZERO : TICK);
+        }
+    }
+
+    private Next runStep(Indexer<LuceneDocuments> current, SharedSnapshot view, Map<ByteString, Searches> demands) {
+        try {
+            return current.step(view, demands.values());
+        } finally {
+            demands.values().forEach(unserved -> waiting.addAll(unserved.searches()));
+        }
+    }
+
+    /** The waiting searches of one index. Those that are served leave the list. */
+    private final class Searches implements Demand<LuceneDocuments> {
+        private final ByteString name;
+        private final SharedSnapshot view;
+        private final List<PendingSearch> searches;
+
+        Searches(ByteString name, SharedSnapshot view, List<PendingSearch> searches) {
+            this.name = name;
+            this.view = view;
+            this.searches = searches;
+        }
+
+        List<PendingSearch> searches() {
+            return searches;
+        }
+
+        @Override
+        public ByteString name() {
+            return name;
+        }
+
+        @Override
+        public void onCurrent(Index<LuceneDocuments> index) {
+            searches.forEach(search -> queries.start(search, replica.id(), index, view, () -> suspect(name)));
+            searches.clear();
+        }
+
+        @Override
+        public void onBehind(Index<LuceneDocuments> index) {
+            String reason = index.phase() == Index.Phase.BUILT
+                    ? "the index lags behind the writes"
+                    : String.format(
+                            Locale.ROOT,
+                            "the index is being built (%d %% done%s); FT.INFO shows the progress",
+                            (int) (100 * index.progress()),
+                            view.hasDiskSpace() ? "" : ", paused because the disk is nearly full");
+            for (var search : searches) {
+                search.delayedBy(reason);
+                if (search.isInfo()) {
+                    search.answer(IndexInfo.ofIncomplete(index).reply(search.query.isResp3()));
+                }
+            }
+        }
+
+        @Override
+        public void onUnknown() {
+            searches.forEach(PendingSearch::failAsUnknown);
+        }
+    }
+
+    private void suspect(ByteString name) {
+        suspects.add(name);
+        steps.runWithin(Duration.ZERO);
+    }
+
+    private void verifySuspect(Indexer<LuceneDocuments> current) {
+        for (ByteString name; (name = suspects.poll()) != null; ) {
+            if (replica.nowNanos() - suspicionNanos >= SUSPICION_INTERVAL.toNanos()) {
+                suspicionNanos = replica.nowNanos();
+                current.suspect(name);
+            }
+        }
+    }
+
+    /** The report visits every index, so a busy indexer does not write it in each step. */
+    private void publishReport(Indexer<LuceneDocuments> current, boolean isIdle) {
+        long now = replica.nowNanos();
+        if (isIdle || now - reportNanos >= REPORT_INTERVAL.toNanos()) {
+            reportNanos = now;
+            report = Reports.of(current);
+        }
+    }
+
+    private void onFailure(Throwable failure) {
+        if (indexer != null) {
+            indexer.discard();
+            indexer = null;
+        }
+        backPressure.release();
+        // The first failure in a long time may be only a snapshot that has replaced the rows, so it is retried at once.
+        boolean isRepeated = replica.nowNanos() - resumeNanos < 2 * MAX_PAUSE.toNanos() && !pause.isZero();
+        pause = isRepeated ? Duration.ofNanos(Math.min(2 * pause.toNanos(), MAX_PAUSE.toNanos())) : ENTRY_DELAY;
+        resumeNanos = replica.nowNanos() + pause.toNanos();
+        report = report.toBuilder().setError(failure.toString()).setReady(false).build();
+        if (!isStopping) {
+            LOG.warn("The search indexer of {} failed, and starts again in {} ms", replica.id(), pause.toMillis(), failure);
+        }
+        steps.runWithin(pause);
+    }
+
+    private void close() {
+        waiting.forEach(PendingSearch::reroute);
+        waiting.clear();
+        if (!closed.isDone()) {
+            replica.progress().listeners().remove(onEntry);
+            replica.setIndexer(null);
+            backPressure.release();
+            try {
+                if (indexer != null) {
+                    indexer.close();
+                }
+            } catch (RuntimeException failure) {
+                LOG.warn("The search indexes of {} were not committed, and will catch up later", replica.id(), failure);
+            } finally {
+                closed.complete(null);
+            }
+        }
+    }
+
+    // ---- for the replica ----------------------------------------------------------------------------------------
+
+    @Override
+    public long neededAfter() {
+        return neededAfter;
+    }
+
+    @Override
+    public IndexesReport report() {
+        long position = followed;
+        return report.toBuilder()
+                .setLagEntries(position == 0 ? 0 : Math.max(0, replica.appliedIndex() - position))
+                .setLagging(isLagging())
+                .build();
+    }
+
+    @Override
+    public boolean isLagging() {
+        return backPressure.isOn();
+    }
+
+    @Override
+    public boolean isLagging(ByteString key) {
+        return backPressure.applies(key);
+    }
+
+    @Override
+    public void whenCaughtUp(Runnable action) {
+        backPressure.whenOff(action);
+    }
+}

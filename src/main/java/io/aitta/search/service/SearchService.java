@@ -1,0 +1,207 @@
+package io.aitta.search.service;
+
+import io.aitta.common.HeapShare;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.indexes.IndexCommands;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.BulkReader;
+import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.Query;
+import io.aitta.search.lucene.LuceneFiles;
+import io.aitta.storage.rocksdb.Store;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The search indexes of a node: gives each replica that has some an indexer, and accepts searches. Thread-safe. */
+public final class SearchService implements BulkReader, AutoCloseable {
+
+    /** How often {@link #sweep} should be called. */
+    public static final Duration SWEEP = Duration.ofSeconds(1);
+
+    private static final Logger LOG = LoggerFactory.getLogger(SearchService.class);
+
+    /** Work that is not committed in this time is repeated after the restart. */
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(20);
+
+    private final Path directory;
+    private final LocalReplicas replicas;
+    private final Store store;
+    private final LongConsumer borrowHeap;
+    private final SearchResources resources;
+
+    /** Changed under this object's monitor. An indexer stays here until it is closed, so that two never share files. */
+    private final Map<PartitionId, ReplicaIndexer> indexers = new ConcurrentHashMap<>();
+
+    /** The partitions that may have files. Guarded by this. */
+    private final Set<PartitionId> onDisk = new HashSet<>();
+
+    /** Null until the first indexer starts. Guarded by this. */
+    private @Nullable QueryRunner queries;
+
+    private boolean isClosed;
+
+    /** @param borrowHeap is told how much of the row cache's heap the indexes need: their share, or 0 without indexes */
+    public SearchService(Path directory, LocalReplicas replicas, Store store, LongConsumer borrowHeap) {
+        this.directory = directory;
+        this.replicas = replicas;
+        this.store = store;
+        this.borrowHeap = borrowHeap;
+        var heap = replicas.resources().heap();
+        resources = SearchResources.of(heap.limitBytes(HeapShare.SEARCH));
+        heap.measure(HeapShare.SEARCH, resources.heapBytes(), resources::usedBytes);
+        for (String name : Optional.ofNullable(directory.toFile().list()).orElse(new String[0])) {
+            try {
+                onDisk.add(PartitionId.parse(name.replace('#', '/')));
+            } catch (IllegalArgumentException foreign) {
+                LOG.warn("{} is not a directory of search indexes, and is ignored", directory.resolve(name));
+            }
+        }
+        replicas.onRemoved(partition -> Optional.ofNullable(indexers.get(partition))
+                .ifPresent(ReplicaIndexer::stop));
+    }
+
+    private Path directoryOf(PartitionId partition) {
+        return directory.resolve(partition.toString().replace('/', '#'));
+    }
+
+    @Override
+    public boolean tryStart(
+            LocalReplica replica,
+            Query query,
+            ReadLevel level,
+            long deadlineNanos,
+            Consumer<Optional<BulkReply>> then) {
+        // The read index: any snapshot that is taken from now on has all acknowledged writes.
+        var applied = replica.reads()
+                .read(ReadLevel.STRONG, leased -> replica.store().applyState(), unused -> {})
+                .orElse(null);
+        if (applied == null) {
+            return false;
+        }
+        var search = new PendingSearch((Query.Search) query, replica.nowNanos(), deadlineNanos, then);
+        if (applied.getIndexesRevision() == 0) {
+            search.failAsUnknown();
+        } else if (!SlotRanges.of(applied).equals(SlotRange.ALL)) {
+            search.fail(new RedisException(IndexCommands.ONE_PARTITION));
+        } else {
+            submit(search, replica);
+        }
+        return true;
+    }
+
+    private void submit(PendingSearch search, LocalReplica replica) {
+        var indexer = indexerOf(replica);
+        if (indexer == null) {
+            search.reroute();
+        } else if (!indexer.submit(search)) {
+            indexer.stop().thenRun(() -> submit(search, replica));
+        }
+    }
+
+    /** Starts an indexer unless the partition has one, which may be stopping. Null if the replica or node has stopped. */
+    private @Nullable ReplicaIndexer indexerOf(LocalReplica replica) {
+        var running = indexers.get(replica.id());
+        if (running != null && running.replica == replica && !running.isClosed()) {
+            return running;
+        }
+        synchronized (this) {
+            if (isClosed || replicas.get(replica.id()) != replica) {
+                return null;
+            }
+            running = indexers.get(replica.id());
+            if (running == null || running.isClosed()) {
+                queries = queries != null ? queries : new QueryRunner(resources, replicas.clock()::nanos);
+                var files = new LuceneFiles(directoryOf(replica.id()), resources.bufferBytes());
+                running = new ReplicaIndexer(replica, files, resources, queries);
+                onDisk.add(replica.id());
+                indexers.put(replica.id(), running);
+                running.start();
+            } else if (running.replica != replica) {
+                running.stop();
+            }
+            return running;
+        }
+    }
+
+    /** Starts the indexers that are missing, and deletes the files of replicas that have left the node. May block. */
+    public void sweep() {
+        for (var replica : replicas.all()) {
+            if (replica.store().applyState().getIndexesRevision() != 0 && replica.status().isPresent()) {
+                indexerOf(replica);
+            }
+        }
+        for (var indexer : indexers.values()) {
+            if (replicas.get(indexer.replica.id()) != indexer.replica) {
+                indexer.stop();
+            }
+        }
+        deleteUnusedFiles();
+    }
+
+    private synchronized void deleteUnusedFiles() {
+        indexers.values().removeIf(ReplicaIndexer::isClosed);
+        if (isClosed) {
+            return;
+        }
+        borrowHeap.accept(indexers.isEmpty() ? 0 : resources.heapBytes());
+        for (var partition : List.copyOf(onDisk)) {
+            if (!indexers.containsKey(partition) && isUnused(partition)) {
+                try {
+                    // The checkpoint goes first, and without it nothing that a crash leaves behind is used.
+                    new LuceneFiles(directoryOf(partition), 0).deleteAll();
+                    onDisk.remove(partition);
+                } catch (UncheckedIOException failure) {
+                    LOG.warn("The search indexes of {} were not deleted", partition, failure);
+                }
+            }
+        }
+    }
+
+    /** After a restart, the store may lack the indexes until the replica has applied its log again. */
+    private boolean isUnused(PartitionId partition) {
+        var replica = replicas.get(partition);
+        return store.find(partition).isEmpty()
+                || replica != null
+                        && replica.status()
+                                .filter(status -> replica.appliedIndex() >= status.lastIndex().value())
+                                .isPresent()
+                        && replica.store().applyState().getIndexesRevision() == 0;
+    }
+
+    /** Commits the indexes, and waits for running searches. Must be called before the store is closed. */
+    @Override
+    public void close() throws InterruptedException {
+        synchronized (this) {
+            isClosed = true;
+        }
+        CompletableFuture.allOf(
+                        indexers.values().stream().map(ReplicaIndexer::stop).toArray(CompletableFuture[]::new))
+                .completeOnTimeout(null, CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+        resources.indexerThreads().shutdown();
+        resources.queryThreads().shutdown();
+        if (!resources.indexerThreads().awaitTermination(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                || !resources.queryThreads().awaitTermination(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+            LOG.warn("The search indexes in {} are still busy while the node stops", directory);
+        }
+    }
+}

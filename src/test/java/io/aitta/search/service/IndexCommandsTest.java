@@ -1,0 +1,170 @@
+package io.aitta.search.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.api.redis.RedisNodeFixture;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The commands that define and describe indexes, on a real node. */
+class IndexCommandsTest extends RedisNodeFixture {
+
+    private Object call(String line) {
+        return client.call(line.split(" "));
+    }
+
+    /** Waits for the build, and returns one value of FT.INFO. */
+    private Object info(String index, String name) {
+        long deadline = System.nanoTime() + 30_000_000_000L;
+        while (true) {
+            var info = (List<?>) call("FT.INFO " + index);
+            if (info.get(info.indexOf("indexing") + 1).equals(0L)) {
+                return info.get(info.indexOf(name) + 1);
+            }
+            assertThat(deadline - System.nanoTime()).as("time left for %s", info).isPositive();
+        }
+    }
+
+    @Test
+    void anIndexCoversEarlierAndLaterKeysOfItsTypeAndPrefix() {
+        call("HSET doc:1 title one");
+        call("SET doc:string x");
+        call("HSET other:1 title one");
+        assertThat(call("FT.CREATE i PREFIX 1 doc: SCHEMA title TEXT")).isEqualTo("OK");
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+        call("RENAME other:1 doc:2");
+        assertThat(info("i", "num_docs")).isEqualTo(2L);
+        call("SET doc:1 replaced");
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+    }
+
+    @Test
+    void anExpiredKeyIsNotCountedAndAPersistedOneIs() throws InterruptedException {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        call("HSET a n 1");
+        call("HSET b n 2");
+        assertThat(info("i", "num_docs")).isEqualTo(2L);
+        call("PEXPIRE a 1");
+        call("EXPIRE b 1000");
+        Thread.sleep(2);
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+        call("PERSIST b");
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+    }
+
+    @Test
+    void aKeyThatCannotBeIndexedIsReportedUntilItIsCorrected() {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        call("HSET a n many");
+        assertThat(info("i", "Index Errors").toString())
+                .isEqualTo("[indexing failures, 1, last indexing error, Invalid numeric value: 'many' (field `n`),"
+                        + " last indexing error key, a]");
+        assertThat(info("i", "invalid_keys")).isEqualTo(List.of("a"));
+        assertThat(info("i", "num_docs")).isEqualTo(0L);
+        call("HSET a n 1");
+        assertThat(info("i", "invalid_keys")).isEqualTo(List.of());
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+    }
+
+    @Test
+    void vectorsOf4096DimensionsAreIndexedWithAndWithoutAGraph() {
+        String options = " 6 TYPE FLOAT32 DIM 4096 DISTANCE_METRIC COSINE";
+        call("FT.CREATE i SCHEMA v AS flat VECTOR FLAT" + options + " v AS graph VECTOR HNSW" + options);
+        call("HSET a v " + "A".repeat(4 * 4096));
+        call("HSET b v short");
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+        assertThat(info("i", "invalid_keys")).isEqualTo(List.of("b"));
+    }
+
+    @Test
+    void anAlteredIndexAppliesItsNewFieldToExistingKeys() {
+        call("FT.CREATE i SCHEMA t TAG SORTABLE");
+        call("HSET a t x n bad");
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+        assertThat(call("FT.ALTER i SCHEMA ADD t TEXT")).isEqualTo("-Duplicate field in schema - t");
+        assertThat(call("FT.ALTER i SCHEMA ADD n NUMERIC")).isEqualTo("OK");
+        assertThat(info("i", "num_docs")).isEqualTo(0L);
+        assertThat(info("i", "attributes").toString())
+                .isEqualTo("[[identifier, t, attribute, t, type, TAG, SEPARATOR, ,, SORTABLE],"
+                        + " [identifier, n, attribute, n, type, NUMERIC]]");
+    }
+
+    @Test
+    void anAliasFollowsUpdatesAndEndsWithItsIndex() {
+        call("FT.CREATE one SCHEMA t TAG");
+        call("FT.CREATE two SCHEMA t TAG");
+        assertThat(call("FT.ALIASADD now one")).isEqualTo("OK");
+        assertThat(call("FT.ALIASADD now two")).isEqualTo("-Alias already exists");
+        assertThat(info("now", "index_name")).isEqualTo("one");
+        call("FT.ALIASUPDATE now two");
+        assertThat(info("now", "index_name")).isEqualTo("two");
+        assertThat(call("FT._DEFINITIONS").toString())
+                .isEqualTo("[[FT.CREATE, one, SCHEMA, t, TAG], [FT.CREATE, two, SCHEMA, t, TAG], [FT.ALIASADD, now, two]]");
+        call("FT.DROPINDEX now");
+        assertThat(call("FT._LIST")).isEqualTo(List.of("one"));
+        assertThat(call("FT.ALIASDEL now")).isEqualTo("-Alias does not exist");
+    }
+
+    @Test
+    void errorsHaveTheTextsThatLibrariesMatch() {
+        for (int indexes = 0; indexes < 2; indexes++) {
+            assertThat(call("FT.INFO none")).isEqualTo("-Unknown index name");
+            assertThat(call("FT.SEARCH none *")).isEqualTo("-none: no such index");
+            assertThat(call("FT.DROPINDEX none")).isEqualTo("-Unknown Index name");
+            assertThat(call("FT.CREATE i SCHEMA t TAG")).isEqualTo(indexes == 0 ? "OK" : "-Index already exists");
+        }
+    }
+
+    @Test
+    void droppingWithDocumentsDeletesOnlyTheKeysThatWereIndexed() {
+        call("FT.CREATE i PREFIX 2 d do SCHEMA n NUMERIC");
+        call("HSET doc n 1");
+        call("HSET doubt n invalid");
+        call("SET dog 1");
+        call("HSET cat n 1");
+        assertThat(call("FT.DROPINDEX i DD")).isEqualTo("OK");
+        assertThat(call("EXISTS doc")).isEqualTo(0L);
+        assertThat(call("DBSIZE")).isEqualTo(3L);
+    }
+
+    @Test
+    void definitionsAreNotKeysButFlushingDeletesThem() {
+        for (int round = 0; round < 20; round++) {
+            assertThat(call("FT.CREATE i SCHEMA t TAG")).isEqualTo("OK");
+            assertThat(call("KEYS *")).isEqualTo(List.of());
+            call("HSET k" + round + " t x");
+            assertThat(info("i", "num_docs")).isEqualTo(1L);
+            call("FLUSHDB");
+            assertThat(call("FT._LIST")).isEqualTo(List.of());
+        }
+    }
+
+    @Test
+    void aTransactionOrScriptWithAnFtCommandHasNoEffect() {
+        expect(
+                send(client, "MULTI", "SET k v", "FT._LIST", "EXEC"),
+                "OK",
+                "QUEUED",
+                "-ERR Command not allowed inside a transaction",
+                "-EXECABORT Transaction discarded because of previous errors.");
+        String script = "redis.call('SET', 'k', 'v') redis.pcall('FT.CREATE', 'i', 'SCHEMA', 't', 'TAG')";
+        assertThat(client.call("EVAL", script, "0").toString()).contains("can be part of no transaction or script");
+        assertThat(call("EXISTS k")).isEqualTo(0L);
+    }
+
+    @Test
+    void theSealRejectsIndexesEvenAfterAFlush() {
+        call("FT.CREATE i SCHEMA t TAG");
+        assertThat(call("FT._SEAL")).isEqualTo(1L);
+        assertThat(call("FT.CREATE j SCHEMA t TAG")).isEqualTo("OK");
+        call("FLUSHDB");
+        assertThat(call("FT._SEAL")).isEqualTo(0L);
+        call("FLUSHDB");
+        assertThat(call("FT.CREATE i SCHEMA t TAG").toString()).contains("need a table with one partition");
+    }
+
+    @Test
+    void moduleListNamesSearchAndJson() {
+        assertThat(call("MODULE LIST").toString()).contains("name, search, ver, 21000", "name, ReJSON");
+    }
+}

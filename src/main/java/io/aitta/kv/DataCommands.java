@@ -3,9 +3,9 @@ package io.aitta.kv;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
-import io.aitta.kv.indexes.IndexCommands;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Feature;
+import io.aitta.kv.indexes.IndexCommands;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand;

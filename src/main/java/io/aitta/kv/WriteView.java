@@ -1,6 +1,5 @@
 package io.aitta.kv;
 
-import io.aitta.proto.record.v1.IndexChange;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -21,6 +20,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.ChangeOrBuilder;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Following;
+import io.aitta.proto.record.v1.IndexChange;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.StoredValue;

@@ -1,6 +1,5 @@
 package io.aitta.node;
 
-import io.aitta.search.service.SearchService;
 import com.google.common.base.Throwables;
 import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
@@ -76,6 +75,7 @@ import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.proto.record.v1.MembershipReport;
+import io.aitta.search.service.SearchService;
 import io.aitta.security.Security;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
@@ -338,7 +338,8 @@ final class Node implements AutoCloseable {
 
     private SearchService startSearch(NodeStorage storage) {
         var store = storage.store();
-        var search = opened(new SearchService(directory.path().resolve("search"), replicas, store, store::lendRowCache));
+        var search =
+                opened(new SearchService(directory.path().resolve("search"), replicas, store, store::lendRowCache));
         var threads = system.dispatchers().lookup(DispatcherSelector.blocking());
         system.scheduler().scheduleWithFixedDelay(SearchService.SWEEP, SearchService.SWEEP, search::sweep, threads);
         return search;

@@ -81,7 +81,9 @@ class LayersTest {
         "io.aitta.api.watch"
     };
 
-    private static final String[] PURE = {"io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology..", "io.aitta.search.indexer"};
+    private static final String[] PURE = {
+        "io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology..", "io.aitta.search.indexer"
+    };
 
     private static JavaClasses aitta;
 

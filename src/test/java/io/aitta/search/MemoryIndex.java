@@ -1,6 +1,5 @@
 package io.aitta.search;
 
-import org.apache.lucene.index.NoMergePolicy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.MemoryRedis;
@@ -21,6 +20,7 @@ import java.io.UncheckedIOException;
 import org.apache.lucene.index.DirectoryReader;
 import org.apache.lucene.index.IndexWriter;
 import org.apache.lucene.index.IndexWriterConfig;
+import org.apache.lucene.index.NoMergePolicy;
 import org.apache.lucene.store.ByteBuffersDirectory;
 
 /** Builds an index in memory from the keys of a {@link MemoryRedis}, for tests of queries. Nothing needs closing. */
@@ -45,7 +45,8 @@ public final class MemoryIndex {
             try (var writer = new IndexWriter(directory, config)) {
                 for (ByteString key : redis.state.values().keySet()) {
                     if (schema.covers(key) && sources.read(all, key, redis.nowMillis) instanceof Source.Values values) {
-                        writer.addDocument(DocumentMapper.map(schema, key, all.get(key).orElseThrow(), values));
+                        writer.addDocument(
+                                DocumentMapper.map(schema, key, all.get(key).orElseThrow(), values));
                     }
                 }
             }

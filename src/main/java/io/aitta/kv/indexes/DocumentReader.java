@@ -1,8 +1,11 @@
 package io.aitta.kv.indexes;
 
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_JSON;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.json.JsonBudget;
+import io.aitta.kv.json.JsonDocument;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.Expiry;
@@ -12,6 +15,7 @@ import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the values that a schema selects from a hash or a JSON document, and checks them as Redis does. */
 public final class DocumentReader {
@@ -41,21 +45,27 @@ public final class DocumentReader {
 
     private final Schema schema;
 
+    /** Null unless the schema is for JSON. */
+    private final @Nullable JsonFields json;
+
     /** @throws RedisException if an identifier of a JSON index is not a valid path */
     public DocumentReader(Schema schema) {
         this.schema = schema;
+        json = schema.isJson() ? new JsonFields(schema) : null;
     }
 
     /** @param nowMillis hash fields that have expired at this time are left out, even if {@code keys} still shows them */
     public Source read(KeySpace keys, ByteString key, long nowMillis) {
         var header = keys.get(key).orElse(null);
-        if (header == null || ValueTypes.of(header) != VALUE_TYPE_HASH) {
+        if (header == null || ValueTypes.of(header) != (json != null ? VALUE_TYPE_JSON : VALUE_TYPE_HASH)) {
             return Source.Absent.INSTANCE;
         }
         try {
             var rows = Elements.of(keys, key, header);
             return withinLimits(
-                    readHash(new HashValue(rows), nowMillis));
+                    json != null
+                            ? json.read(new JsonDocument(rows, JsonBudget.unlimited()).text())
+                            : readHash(new HashValue(rows), nowMillis));
         } catch (Unfit unfit) {
             return new Source.Invalid(unfit.reason);
         }

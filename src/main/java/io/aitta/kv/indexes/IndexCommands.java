@@ -33,8 +33,9 @@ import java.util.Optional;
  */
 public final class IndexCommands {
 
-    public static final String ONE_PARTITION = "ERR search indexes need a table with one partition, and this table is split or about to be;"
-            + " create another with 'aitta table create NAME --single-partition'";
+    public static final String ONE_PARTITION =
+            "ERR search indexes need a table with one partition, and this table is split or about to be;"
+                    + " create another with 'aitta table create NAME --single-partition'";
 
     /** Each replica keeps all names and definitions on its heap. */
     private static final int MAX_NAME_BYTES = 1 << 10;
@@ -101,7 +102,10 @@ public final class IndexCommands {
             arguments.addAll(call.from(4));
             var fields = SchemaParser.parse(old).fields();
             // A new field with the name of an option, such as SORTABLE, would be read as part of the last old field.
-            if (!SchemaParser.parse(arguments).fields().subList(0, fields.size()).equals(fields)) {
+            if (!SchemaParser.parse(arguments)
+                    .fields()
+                    .subList(0, fields.size())
+                    .equals(fields)) {
                 throw new RedisException("Invalid field type for field `" + call.text(4) + "`");
             }
             define(keys, name, checked(arguments));
@@ -135,7 +139,8 @@ public final class IndexCommands {
                 }
             });
             if (deletesDocuments) {
-                deleteDocuments(call, keys, SchemaParser.parse(stored(keys, name).getArgumentsList()));
+                deleteDocuments(
+                        call, keys, SchemaParser.parse(stored(keys, name).getArgumentsList()));
             }
             rows.forEach(row -> delete(keys, row));
             keys.changeIndex(IndexChange.newBuilder()
@@ -272,9 +277,7 @@ public final class IndexCommands {
         if (arguments.stream().mapToLong(word -> word.size() + 2).sum() > MAX_DEFINITION_BYTES) {
             throw RedisException.tooLarge("definition of an index", MAX_DEFINITION_BYTES);
         }
-        if (SchemaParser.parse(arguments).isJson()) {
-            throw Words.unsupported("ON JSON", "use hashes");
-        }
+        JsonFields.checkPaths(SchemaParser.parse(arguments));
         return arguments;
     }
 }

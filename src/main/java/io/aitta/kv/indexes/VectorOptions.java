@@ -1,8 +1,8 @@
 package io.aitta.kv.indexes;
 
 import com.google.protobuf.ByteString;
-import java.nio.ByteOrder;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 
 /**
  * The options of a VECTOR field. The last four apply only to HNSW.

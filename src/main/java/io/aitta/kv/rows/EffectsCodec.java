@@ -21,19 +21,21 @@ public final class EffectsCodec {
     /** The version of an entry that writes or unpacks {@code PackedRows}. */
     public static final int PACKED_RECORD_VERSION = 8;
 
-    /** The version of an entry that changes the locks of transactions across partitions. */
+    /** The version of an entry that changes the locks of transactions across partitions, or a search index. */
     public static final int LOCKS_RECORD_VERSION = 9;
 
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
         int version = RECORD_VERSION;
+        boolean changesIndex = false;
         for (var change : effects.getChangesList()) {
+            changesIndex |= change.hasIndex();
             if (!change.getPackedRows().isEmpty() || change.getUnpackedFieldsCount() > 0) {
                 version = PACKED_RECORD_VERSION;
             }
         }
-        return effects.setRecordVersion(effects.hasLocks() ? LOCKS_RECORD_VERSION : version)
+        return effects.setRecordVersion(effects.hasLocks() || changesIndex ? LOCKS_RECORD_VERSION : version)
                 .build()
                 .toByteArray();
     }

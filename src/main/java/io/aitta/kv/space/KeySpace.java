@@ -2,7 +2,6 @@ package io.aitta.kv.space;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.proto.record.v1.IndexChange;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -14,6 +13,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
+import io.aitta.proto.record.v1.IndexChange;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TableSettings;

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import org.jspecify.annotations.Nullable;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
@@ -43,6 +42,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One replica on this node, as other threads see it. This handle leads to the replica's actors, to its store and its

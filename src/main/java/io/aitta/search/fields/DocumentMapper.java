@@ -72,7 +72,8 @@ public final class DocumentMapper {
         }
         if (field.has(Flag.NOINDEX)) {
             for (int i = 0; field.type() == SchemaField.Type.NUMERIC && i < numbers.length; i++) {
-                document.add(new SortedNumericDocValuesField(name, NumericUtils.doubleToSortableLong(numbers[i] + 0.0)));
+                document.add(
+                        new SortedNumericDocValuesField(name, NumericUtils.doubleToSortableLong(numbers[i] + 0.0)));
             }
             return;
         }

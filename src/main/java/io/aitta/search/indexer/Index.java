@@ -211,8 +211,10 @@ public final class Index<D extends Documents> {
         Invariant.check(phase != Phase.UNVERIFIED, "an index is committed before its files are verified");
         documents.commit(build);
         isDirty = false;
-        long firstKey = pending.isEmpty() ? NONE : pending.values().iterator().next().since();
-        uncommittedFrom = Math.min(firstKey, deletions.isEmpty() ? NONE : deletions.element().since());
+        long firstKey =
+                pending.isEmpty() ? NONE : pending.values().iterator().next().since();
+        uncommittedFrom = Math.min(
+                firstKey, deletions.isEmpty() ? NONE : deletions.element().since());
     }
 
     /** Frees the memory of the documents, without losing work. */

@@ -92,8 +92,7 @@ public class Indexer<D extends Documents> {
         follow(view, clock.getAsLong() + MAX_BACKLOG_NANOS);
         long until = clock.getAsLong() + 2 * MAX_BACKLOG_NANOS;
         for (var demand : demands) {
-            catalog.find(demand.name())
-                    .ifPresentOrElse(index -> serve(index, demand, view, until), demand::onUnknown);
+            catalog.find(demand.name()).ifPresentOrElse(index -> serve(index, demand, view, until), demand::onUnknown);
         }
         boolean hasMore = work(view) | continueCheckpoint(view) | open.closeIdle(clock.getAsLong());
         if (hasMore || isLogAhead) {
@@ -176,7 +175,8 @@ public class Indexer<D extends Documents> {
     // ---- following the log --------------------------------------------------------------------------------------
 
     private void follow(ReplicaView view, long untilNanos) {
-        while (followed < view.index() && (pendingBytes.bytes() == 0 || !pendingBytes.pool().isFull())) {
+        while (followed < view.index()
+                && (pendingBytes.bytes() == 0 || !pendingBytes.pool().isFull())) {
             var page = view.logAfter(followed).orElse(null);
             if (page == null) {
                 onGap(view);
@@ -202,7 +202,8 @@ public class Indexer<D extends Documents> {
             var span = new KeySpan(copy(change.getKey()), copy(change.getTo()));
             catalog.all().stream()
                     .filter(index -> index.definition().schema().prefixes().stream()
-                            .anyMatch(prefix -> !KeySpan.ofPrefix(prefix).intersection(span).isEmpty()))
+                            .anyMatch(prefix ->
+                                    !KeySpan.ofPrefix(prefix).intersection(span).isEmpty()))
                     .forEach(index -> charging(index, () -> index.deleted(entry, span)));
         } else if (change.getKind() != Change.Kind.KIND_UNSPECIFIED) {
             boolean isExpiryOnly = change.getKind() == Change.Kind.EXPIRY_CHANGED;

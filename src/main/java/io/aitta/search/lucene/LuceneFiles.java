@@ -36,7 +36,8 @@ public final class LuceneFiles implements IndexFiles<LuceneDocuments> {
     public Optional<Checkpoint> readCheckpoint() {
         try {
             var bytes = ByteBuffer.wrap(Files.readAllBytes(checkpoint));
-            return bytes.limit() == CHECKPOINT_BYTES + Integer.BYTES && bytes.getInt(CHECKPOINT_BYTES) == checksum(bytes)
+            return bytes.limit() == CHECKPOINT_BYTES + Integer.BYTES
+                            && bytes.getInt(CHECKPOINT_BYTES) == checksum(bytes)
                     ? Optional.of(new Checkpoint(bytes.getLong(), bytes.getLong(), bytes.getLong()))
                     : Optional.empty();
         } catch (NoSuchFileException missing) {

@@ -254,7 +254,11 @@ final class ReplicaIndexer implements IndexFollower {
         resumeNanos = replica.nowNanos() + pause.toNanos();
         report = report.toBuilder().setError(failure.toString()).setReady(false).build();
         if (!isStopping) {
-            LOG.warn("The search indexer of {} failed, and starts again in {} ms", replica.id(), pause.toMillis(), failure);
+            LOG.warn(
+                    "The search indexer of {} failed, and starts again in {} ms",
+                    replica.id(),
+                    pause.toMillis(),
+                    failure);
         }
         steps.runWithin(pause);
     }

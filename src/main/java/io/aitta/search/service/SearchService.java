@@ -75,8 +75,8 @@ public final class SearchService implements BulkReader, AutoCloseable {
                 LOG.warn("{} is not a directory of search indexes, and is ignored", directory.resolve(name));
             }
         }
-        replicas.onRemoved(partition -> Optional.ofNullable(indexers.get(partition))
-                .ifPresent(ReplicaIndexer::stop));
+        replicas.onRemoved(
+                partition -> Optional.ofNullable(indexers.get(partition)).ifPresent(ReplicaIndexer::stop));
     }
 
     private Path directoryOf(PartitionId partition) {
@@ -145,7 +145,8 @@ public final class SearchService implements BulkReader, AutoCloseable {
     /** Starts the indexers that are missing, and deletes the files of replicas that have left the node. May block. */
     public void sweep() {
         for (var replica : replicas.all()) {
-            if (replica.store().applyState().getIndexesRevision() != 0 && replica.status().isPresent()) {
+            if (replica.store().applyState().getIndexesRevision() != 0
+                    && replica.status().isPresent()) {
                 indexerOf(replica);
             }
         }
@@ -182,7 +183,8 @@ public final class SearchService implements BulkReader, AutoCloseable {
         return store.find(partition).isEmpty()
                 || replica != null
                         && replica.status()
-                                .filter(status -> replica.appliedIndex() >= status.lastIndex().value())
+                                .filter(status -> replica.appliedIndex()
+                                        >= status.lastIndex().value())
                                 .isPresent()
                         && replica.store().applyState().getIndexesRevision() == 0;
     }

@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import java.util.function.BooleanSupplier;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;

@@ -1,11 +1,11 @@
 package io.aitta.storage.rocksdb;
 
-import org.jspecify.annotations.Nullable;
-import java.util.function.BiPredicate;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 
 /**

@@ -21,7 +21,9 @@ class IndexCommandsTest extends RedisNodeFixture {
             if (info.get(info.indexOf("indexing") + 1).equals(0L)) {
                 return info.get(info.indexOf(name) + 1);
             }
-            assertThat(deadline - System.nanoTime()).as("time left for %s", info).isPositive();
+            assertThat(deadline - System.nanoTime())
+                    .as("time left for %s", info)
+                    .isPositive();
         }
     }
 
@@ -99,7 +101,8 @@ class IndexCommandsTest extends RedisNodeFixture {
         call("FT.ALIASUPDATE now two");
         assertThat(info("now", "index_name")).isEqualTo("two");
         assertThat(call("FT._DEFINITIONS").toString())
-                .isEqualTo("[[FT.CREATE, one, SCHEMA, t, TAG], [FT.CREATE, two, SCHEMA, t, TAG], [FT.ALIASADD, now, two]]");
+                .isEqualTo(
+                        "[[FT.CREATE, one, SCHEMA, t, TAG], [FT.CREATE, two, SCHEMA, t, TAG], [FT.ALIASADD, now, two]]");
         call("FT.DROPINDEX now");
         assertThat(call("FT._LIST")).isEqualTo(List.of("one"));
         assertThat(call("FT.ALIASDEL now")).isEqualTo("-Alias does not exist");

@@ -1,6 +1,5 @@
 package io.aitta.api.redis.commands;
 
-import io.aitta.api.redis.Modules;
 import io.aitta.api.redis.ClientCommands;
 import io.aitta.api.redis.Command;
 import io.aitta.api.redis.Command.Handler;
@@ -8,6 +7,7 @@ import io.aitta.api.redis.Command.Right;
 import io.aitta.api.redis.CommandPlanner;
 import io.aitta.api.redis.ConnectionCommands;
 import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Modules;
 import io.aitta.api.redis.Monitors;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.ScriptCommands;

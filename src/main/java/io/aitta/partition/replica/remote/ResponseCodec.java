@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.remote;
 
-import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.SlotRanges;
@@ -13,6 +12,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
+import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.proto.record.v1.ReplicaResponse;

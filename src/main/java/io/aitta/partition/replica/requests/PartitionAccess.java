@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.requests;
 
-import io.aitta.proto.v1.RedisReply;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -17,6 +16,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.Comparator;

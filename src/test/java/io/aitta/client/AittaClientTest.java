@@ -470,12 +470,10 @@ class AittaClientTest extends SingleNodeFixture {
 
     @Test
     void aRejectionCarriesItsMetadata() {
-        var keys = Transaction.of(Operation.delete(utf8("a")), Operation.delete(utf8("b")));
+        var emptyKey = Transaction.of(Operation.delete(utf8("a")), Operation.delete(utf8("")));
         var rejected = catchThrowableOfType(
-                Rejected.class, () -> createTable("t", 4).transaction(keys).await());
-        assertThat(rejected.reason()).isEqualTo(ErrorReason.CROSS_SLOT);
-        assertThat(rejected.metadata())
-                .containsAllEntriesOf(Map.of("key_0", "a", "key_1", "b", "slot_0", "15495", "slot_1", "3300"));
+                Rejected.class, () -> createTable("t", 4).transaction(emptyKey).await());
+        assertThat(rejected.metadata()).containsKey("field");
     }
 
     @Test

@@ -113,6 +113,13 @@ public final class Step {
                 || !command.hasScript() && definition.keyPositions(command).isEmpty();
     }
 
+    /** The partitions that this step may have changed through the coordinator. */
+    Stream<PartitionId> lockedForWriting() {
+        return outcome == null || !mayWrite()
+                ? Stream.empty()
+                : outcome.getLockedAtList().stream().map(lock -> partition.sibling(lock.getPartition()));
+    }
+
     public List<LogPosition> written() {
         return written;
     }

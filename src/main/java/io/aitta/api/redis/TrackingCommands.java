@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import java.util.stream.Stream;
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.push.Tracker;
 import io.aitta.api.redis.push.Tracker.Mode;
@@ -191,8 +192,14 @@ final class TrackingCommands {
 
     /** See {@link Tracking#invalidated}. Null if the writer has no cache, or there is nothing to wait for. */
     static @Nullable CompletableFuture<?> invalidated(Services services, Client writer, List<Step> steps) {
-        return writer.tracker() == null
-                ? null
-                : services.tracking().invalidated(steps.stream().flatMap(step -> step.written.stream()));
+        if (writer.tracker() == null) {
+            return null;
+        }
+        var tracking = services.tracking();
+        var inPartitions = tracking.invalidated(
+                steps.stream().flatMap(step -> step.written.stream()).filter(entry -> !entry.partition().isCoordinator()));
+        var afterLocks = steps.stream().flatMap(Step::lockedForWriting).map(tracking::invalidatedAfterLock);
+        var waits = Stream.concat(Stream.ofNullable(inPartitions), afterLocks).toArray(CompletableFuture[]::new);
+        return waits.length == 0 ? null : CompletableFuture.allOf(waits);
     }
 }

@@ -170,11 +170,11 @@ class TxnCommandTest extends SingleNodeFixture {
     }
 
     @Test
-    void keysOfDifferentPartitionsAreRejectedByTheCluster() {
+    void aTransactionMayHaveKeysOfDifferentPartitions() {
         createTable("t", 4);
-        var result = shell.run("-t", "t", "txn", "--then", "set a 1", "--then", "set b 1");
-        result.fails(2, " (CROSS_SLOT)\n");
-        assertThat(result.err()).startsWith("aitta txn: ").hasLineCount(1);
+        var result = shell.run("-t", "t", "txn", "--then", "set a 1", "--then", "set b 2", "--then", "get a");
+        assertThat(result.out()).isEqualTo("OK\nset a\tOK\nset b\tOK\nget a\t1\n");
+        assertThat(shell.run("-t", "t", "redis", "mget", "a", "b").out()).isEqualTo("1\n2\n");
     }
 
     @Test

@@ -1,5 +1,11 @@
 package io.aitta.api.redis.push;
 
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
+import java.util.OptionalLong;
 import com.google.common.collect.MultimapBuilder;
 import com.google.common.collect.SetMultimap;
 import com.google.protobuf.ByteString;
@@ -138,6 +144,53 @@ public final class Tracking {
     public @Nullable CompletableFuture<?> invalidated(Stream<LogPosition> writes) {
         var waits = writes.map(this::reached).filter(wait -> !wait.isDone()).toArray(CompletableFuture[]::new);
         return waits.length == 0 ? null : CompletableFuture.allOf(waits);
+    }
+
+    /**
+     * Like {@link #invalidated}, for a write that the coordinator has evaluated. Its changes reach a partition's log only
+     * later, with the release of its locks.
+     *
+     * @param locked a partition in which the write has locked keys
+     */
+    public CompletableFuture<Void> invalidatedAfterLock(PartitionId locked) {
+        Table table;
+        synchronized (this) {
+            table = tables.get(locked.sibling(0));
+        }
+        if (table == null) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return indexAfterLocks(locked)
+                .thenComposeAsync(
+                        index -> {
+                            if (index.isPresent()) {
+                                return reached(new LogPosition(locked, index.getAsLong()));
+                            }
+                            table.lost(locked);
+                            return CompletableFuture.completedFuture(null);
+                        },
+                        tasks);
+    }
+
+    /** A log index at which a partition has released its present locks; empty if that cannot be learned in time. */
+    private CompletableFuture<OptionalLong> indexAfterLocks(PartitionId partition) {
+        var routing = node.routing().now();
+        if (!routing.hasTable(partition.table()) || partition.partition() >= routing.table(partition.table()).partitions()) {
+            return CompletableFuture.completedFuture(OptionalLong.empty());
+        }
+        // A strong scan waits for the locks. One key is enough.
+        var all = new Selection(KeySpan.ALL, routing.table(partition.table()).slotsOf(partition.partition()), false);
+        var firstKey = new ScanQuery(all, null, null, 1, 1, true, "", true, false);
+        return node.partitions()
+                .scan(partition, firstKey, ReadLevel.STRONG, System.nanoTime() + MAX_LAG.toNanos())
+                .thenApply(reply -> {
+                    if (reply instanceof ScanReply.Page page) {
+                        node.partitions().release(partition, page.snapshot());
+                        return OptionalLong.of(page.index());
+                    }
+                    return OptionalLong.empty();
+                })
+                .toCompletableFuture();
     }
 
     private synchronized CompletableFuture<Void> reached(LogPosition position) {

@@ -89,10 +89,12 @@ class ScriptEngineTest {
     }
 
     @Test
-    void inAShardedTableOnlyTheDeclaredSlotIsAccessible() throws IOException {
-        table.setSharded(true);
+    void inAShardedTableOnlyTheDeclaredSlotIsAccessibleUntilTheUpgradeIsFinalized() throws IOException {
+        table.setSharded(true).setClusterVersion(2);
         assertThat(eval("return redis.call('incr', '{k}undeclared')")).isEqualTo("1");
         assertThat(eval("return redis.call('incr', 'other')")).contains("do not hash to the same slot");
+        table.setClusterVersion(3);
+        assertThat(eval("return redis.call('incr', 'other')")).isEqualTo("1");
     }
 
     @Test

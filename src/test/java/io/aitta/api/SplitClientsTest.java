@@ -3,6 +3,9 @@ package io.aitta.api;
 import static io.aitta.api.Requests.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.ExecuteRequest;
+import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.TransactionRequest;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
@@ -161,6 +164,68 @@ class SplitClientsTest extends SingleNodeFixture {
                             .await())
                     .extracting(read -> ((ReadOutcome.Found) read).value().utf8())
                     .containsOnly("v" + round);
+        });
+    }
+
+    /** Each request is sent again in the next round, when its keys may be in other partitions. */
+    @Test
+    void aRetryIsAppliedOnceWhetherAPartitionOrTheCoordinatorGetsIt() {
+        var kv = KvGrpc.newBlockingStub(channel);
+        // The script declares only its first key.
+        String script = "redis.call('incr', 'b') return redis.call('incr', KEYS[1])";
+        int rounds = whileSplitting(round -> {
+            for (int sequence = Math.max(1, round - 1); sequence <= round; sequence++) {
+                var both = TransactionRequest.newBuilder().setTable("t").setHeader(session("t", sequence));
+                Stream.of("c", "d").forEach(key -> both.addThenOperationsBuilder().getIncrementBuilder().setKey(utf8(key)).setAmount(1));
+                assertThat(kv.transaction(both.build()).getResultsList())
+                        .extracting(result -> result.getNumber())
+                        .containsExactly((long) sequence, (long) sequence);
+                var eval = execute("eval", script, "1", "a").setHeader(session("s", sequence));
+                assertThat(kv.execute(eval.build()).getReply().getInteger()).isEqualTo(sequence);
+            }
+            assertThat(table.execute("mget", "a", "b", "c", "d").await().getElementsList())
+                    .extracting(value -> value.getText().toStringUtf8())
+                    .containsOnly("" + round);
+        });
+        assertThat(table.withConsistency(Consistency.SESSION).get("b").await().orElseThrow().utf8()).isEqualTo("" + rounds);
+    }
+
+    private static RequestHeader.Builder session(String client, int sequence) {
+        return RequestHeader.newBuilder()
+                .setSession(Session.newBuilder()
+                        .setClientId(utf8(client.repeat(16)))
+                        .setSequence(sequence)
+                        .setAcknowledgedBelow(Math.max(0, sequence - 1)));
+    }
+
+    private static ExecuteRequest.Builder execute(String... words) {
+        var request = ExecuteRequest.newBuilder().setTable("t");
+        Stream.of(words).forEach(word -> request.addArguments(utf8(word)));
+        return request;
+    }
+
+    @Test
+    void aStreamKeepsTheOrderOfTransactionsAndOtherWritesToTheirKeys() {
+        var results = new Results();
+        var pipeline = KvGrpc.newStub(channel).pipeline(results);
+        int rounds = whileSplitting(round -> {
+            results.window.acquireUninterruptibly(KEYS);
+            var batch = PipelineRequest.newBuilder();
+            for (int i = 0; i < KEYS; i++) {
+                var call = batch.addCallsBuilder().setId((round - 1L) * KEYS + i + 1);
+                if (i % 8 < 4) {
+                    call.setIncrement(Requests.increment("a", 1).setTable("t"));
+                } else {
+                    var both = call.getTransactionBuilder().setTable("t");
+                    Stream.of("b", "a").forEach(key -> both.addThenOperationsBuilder().getIncrementBuilder().setKey(utf8(key)).setAmount(1));
+                }
+            }
+            pipeline.onNext(batch.build());
+        });
+        Await.until("all calls have results", () -> results.all.size() == rounds * KEYS);
+        assertThat(results.all).allSatisfy(result -> {
+            long ofA = result.hasTransaction() ? result.getTransaction().getResults(1).getNumber() : result.getIncrement().getValue();
+            assertThat(ofA).isEqualTo(result.getId());
         });
     }
 

@@ -2,6 +2,8 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.PartitionId;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.Await;
 import io.aitta.api.redis.RespClient;
 import io.aitta.history.Linearizability.Result;
@@ -27,8 +29,16 @@ class RedisHistoryIT {
 
     @Test
     void aSingleRedisCouldHaveProducedTheHistory() {
+        check("history", false);
+    }
+
+    @Test
+    void aSingleRedisCouldHaveProducedTheHistoryOfATableThatIsSplit() {
+        check("split-history", true);
+    }
+
+    private void check(String table, boolean splits) {
         var cluster = stage.shared(Cluster.Plan.of(3));
-        String table = "history";
         cluster.client(Duration.ofSeconds(30))
                 .admin()
                 .createTable(CreateTableRequest.newBuilder()
@@ -42,8 +52,11 @@ class RedisHistoryIT {
         try (var workload = new RedisWorkload(number -> connect(cluster.node(1 + number % 3), table))) {
             var running = CompletableFuture.runAsync(() -> workload.runWhile(seed, continues::get));
             try {
+                if (splits) {
+                    SplitRedis.split(cluster.client(Duration.ofSeconds(30)), table);
+                }
                 for (var node : cluster.nodes()) {
-                    admin.transferPrimary(table, 0, node.id());
+                    admin.transferPrimary(table, splits ? PartitionId.COORDINATOR : 0, node.id());
                     int target = workload.size() + CALLS_PER_PRIMARY;
                     Await.until("the clients make progress", () -> running.isDone() || workload.size() >= target);
                 }
@@ -54,7 +67,8 @@ class RedisHistoryIT {
 
             assertThat(workload.check()).isInstanceOf(Result.Linearizable.class);
             // Each new primary may abort the transaction that each connection has begun. The balancer may move it too.
-            int limit = 2 * cluster.nodes().size() * RedisWorkload.CONNECTIONS;
+            int newPrimaries = cluster.nodes().size() + (splits ? SplitRedis.PARTITIONS : 0);
+            int limit = 2 * newPrimaries * RedisWorkload.CONNECTIONS;
             int needless = workload.needlessAborts(limit);
             stage.say(
                     "%d calls, %d commits, %d aborts, %d of them needless",

@@ -2,6 +2,8 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
@@ -144,15 +146,24 @@ class RedisIT {
 
     @Test
     @Tag("shared")
-    void repliesToIoredisStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
+    void repliesToClientsOfASplitDatabaseStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
         var program = installIoredis();
         var cluster = stage.shared(Cluster.Plan.of(3));
-        String table = stage.ownTable();
+        // A split database: these clients take its eight partitions for one Redis server.
+        String table = "split-database";
+        cluster.client(PROGRESS_LIMIT)
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(table)
+                        .setSinglePartition(true)
+                        .setPartitions(SplitRedis.PARTITIONS)
+                        .build());
         var victim = masterOf(cluster, table);
         var survivor = cluster.allBut(victim).get(0);
         workers.add(new Worker("ioredis", RedisClients.javascript(program, survivor, table)));
-        // A second client competes for the lock.
         workers.add(new Worker("jedis", RedisClients.jedis(survivor, table)));
+        workers.add(new Worker("jedis-sentinel", RedisClients.jedisSentinel(cluster.nodes(), table)));
+        workers.add(new Worker("lettuce", RedisClients.lettuce(survivor, table)));
         killAndVerify(cluster, table, victim, survivor);
     }
 
@@ -193,6 +204,7 @@ class RedisIT {
     /** The node to which Sentinel sends the clients of a table. */
     private static NodeProcess masterOf(Cluster cluster, String table) throws IOException {
         try (var redis = new RespClient(cluster.nodes().get(0).redisAddress())) {
+            Await.until("the table has a master", () -> redis.call("SENTINEL", "get-master-addr-by-name", table) != null);
             var master = redis.call("SENTINEL", "get-master-addr-by-name", table);
             return cluster.nodes().stream()
                     .filter(node ->

@@ -3,9 +3,6 @@ package io.aitta.api;
 import static io.aitta.api.Requests.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.ExecuteRequest;
-import io.aitta.proto.v1.RequestHeader;
-import io.aitta.proto.v1.TransactionRequest;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
@@ -18,12 +15,15 @@ import io.aitta.client.WatchTarget;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.ComparisonResult;
+import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
 import io.aitta.proto.v1.PipelineResult;
+import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Session;
+import io.aitta.proto.v1.TransactionRequest;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
 import io.grpc.stub.StreamObserver;
@@ -176,7 +176,10 @@ class SplitClientsTest extends SingleNodeFixture {
         int rounds = whileSplitting(round -> {
             for (int sequence = Math.max(1, round - 1); sequence <= round; sequence++) {
                 var both = TransactionRequest.newBuilder().setTable("t").setHeader(session("t", sequence));
-                Stream.of("c", "d").forEach(key -> both.addThenOperationsBuilder().getIncrementBuilder().setKey(utf8(key)).setAmount(1));
+                Stream.of("c", "d").forEach(key -> both.addThenOperationsBuilder()
+                        .getIncrementBuilder()
+                        .setKey(utf8(key))
+                        .setAmount(1));
                 assertThat(kv.transaction(both.build()).getResultsList())
                         .extracting(result -> result.getNumber())
                         .containsExactly((long) sequence, (long) sequence);
@@ -187,7 +190,12 @@ class SplitClientsTest extends SingleNodeFixture {
                     .extracting(value -> value.getText().toStringUtf8())
                     .containsOnly("" + round);
         });
-        assertThat(table.withConsistency(Consistency.SESSION).get("b").await().orElseThrow().utf8()).isEqualTo("" + rounds);
+        assertThat(table.withConsistency(Consistency.SESSION)
+                        .get("b")
+                        .await()
+                        .orElseThrow()
+                        .utf8())
+                .isEqualTo("" + rounds);
     }
 
     private static RequestHeader.Builder session(String client, int sequence) {
@@ -217,14 +225,19 @@ class SplitClientsTest extends SingleNodeFixture {
                     call.setIncrement(Requests.increment("a", 1).setTable("t"));
                 } else {
                     var both = call.getTransactionBuilder().setTable("t");
-                    Stream.of("b", "a").forEach(key -> both.addThenOperationsBuilder().getIncrementBuilder().setKey(utf8(key)).setAmount(1));
+                    Stream.of("b", "a").forEach(key -> both.addThenOperationsBuilder()
+                            .getIncrementBuilder()
+                            .setKey(utf8(key))
+                            .setAmount(1));
                 }
             }
             pipeline.onNext(batch.build());
         });
         Await.until("all calls have results", () -> results.all.size() == rounds * KEYS);
         assertThat(results.all).allSatisfy(result -> {
-            long ofA = result.hasTransaction() ? result.getTransaction().getResults(1).getNumber() : result.getIncrement().getValue();
+            long ofA = result.hasTransaction()
+                    ? result.getTransaction().getResults(1).getNumber()
+                    : result.getIncrement().getValue();
             assertThat(ofA).isEqualTo(result.getId());
         });
     }

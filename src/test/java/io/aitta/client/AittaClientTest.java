@@ -470,10 +470,17 @@ class AittaClientTest extends SingleNodeFixture {
 
     @Test
     void aRejectionCarriesItsMetadata() {
-        var emptyKey = Transaction.of(Operation.delete(utf8("a")), Operation.delete(utf8("")));
-        var rejected = catchThrowableOfType(
-                Rejected.class, () -> createTable("t", 4).transaction(emptyKey).await());
-        assertThat(rejected.metadata()).containsKey("field");
+        var metadata = Map.of("key_0", "a", "slot_0", "15495");
+        proxy.rejectNext(
+                Status.Code.INVALID_ARGUMENT,
+                "CROSS_SLOT",
+                "as before an upgrade is finalized",
+                Duration.ZERO,
+                metadata);
+        var rejected =
+                catchThrowableOfType(Rejected.class, () -> table.set("a", "1").await());
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.CROSS_SLOT);
+        assertThat(rejected.metadata()).containsAllEntriesOf(metadata);
     }
 
     @Test

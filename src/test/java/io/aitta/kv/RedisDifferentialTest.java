@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Iterables;
 import io.aitta.Seeds;
 import io.aitta.Tier;
 import io.aitta.api.redis.RealRedis;
@@ -17,6 +18,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -26,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Sends the same random commands to a partition and to a real Redis, 7.0 or newer, and compares the replies. Then it does
- * the same with a node whose table has eight partitions, and the keys in different ones. In the templates, {@code <a|b>} is one of the choices, and {@link #word} explains those like {@code $k}.
+ * the same with a node whose table has eight partitions, and the keys in different ones: in pipelines, transactions and scripts. In the templates, {@code <a|b>} is one of the choices, and {@link #word} explains those like {@code $k}.
  */
 @Tag("slow")
 class RedisDifferentialTest {
@@ -264,15 +267,46 @@ class RedisDifferentialTest {
                 random = new Random(seed);
                 scale = List.of(4, 30, 500).get((int) (seed % 3));
                 assertThat(aitta.call("flushdb")).isEqualTo(redis.call("flushdb"));
-                for (int i = 0; i < COMMANDS_OF_NODE; i++) {
-                    String line = expand(templates.get(random.nextInt(templates.size())));
-                    assertThat(normalized(line, aitta.call(line.split(" "))))
-                            .as("eight partitions, seed %d, command %d: %s", seed, i, line)
-                            .isEqualTo(normalized(line, redis.call(line.split(" "))));
+                for (int sent = 0; sent < COMMANDS_OF_NODE; ) {
+                    var lines = Stream.generate(() -> expand(templates.get(random.nextInt(templates.size()))))
+                            .limit(random.nextInt(1, 8))
+                            .toList();
+                    var form = Form.values()[random.nextInt(Form.values().length)];
+                    assertThat(pipeline(aitta, form, lines))
+                            .as("eight partitions, seed %d, after %d commands: %s as %s", seed, sent, lines, form)
+                            .isEqualTo(pipeline(redis, form, lines));
+                    sent += lines.size();
                 }
                 assertThat(aitta.call("dbsize")).isEqualTo(redis.call("dbsize"));
             });
         }
+    }
+
+    private enum Form {
+        COMMANDS,
+        TRANSACTION,
+        /** Each command is called by a script that declares no key. */
+        SCRIPTS
+    }
+
+    /** Sends all commands before it reads a reply, and returns their normalized replies. */
+    private static List<Object> pipeline(RespClient to, Form form, List<String> lines) {
+        List<?> replies;
+        if (form == Form.TRANSACTION) {
+            to.send("multi");
+            lines.forEach(line -> to.send(line.split(" ")));
+            to.send("exec");
+            var all = Stream.generate(to::reply).limit(lines.size() + 2).toList();
+            assertThat(Iterables.getLast(all)).as("%s", all).isInstanceOf(List.class);
+            replies = (List<?>) Iterables.getLast(all);
+        } else {
+            String prefix = form == Form.SCRIPTS ? "eval return(redis.pcall(unpack(ARGV))) 0 " : "";
+            lines.forEach(line -> to.send((prefix + line).split(" ")));
+            replies = Stream.generate(to::reply).limit(lines.size()).toList();
+        }
+        return IntStream.range(0, lines.size())
+                .mapToObj(i -> normalized(lines.get(i), replies.get(i)))
+                .toList();
     }
 
     /** For large collections, which get fewer seeds. */

@@ -2,10 +2,10 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.PartitionId;
-import io.aitta.api.redis.SplitRedis;
 import io.aitta.Await;
 import io.aitta.api.redis.RespClient;
+import io.aitta.api.redis.SplitRedis;
+import io.aitta.common.PartitionId;
 import io.aitta.history.Linearizability.Result;
 import io.aitta.history.RedisWorkload;
 import io.aitta.proto.v1.CreateTableRequest;

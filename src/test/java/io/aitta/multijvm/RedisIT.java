@@ -2,12 +2,12 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.api.redis.SplitRedis;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.api.redis.RespClient;
+import io.aitta.api.redis.SplitRedis;
+import io.aitta.proto.v1.CreateTableRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -204,7 +204,8 @@ class RedisIT {
     /** The node to which Sentinel sends the clients of a table. */
     private static NodeProcess masterOf(Cluster cluster, String table) throws IOException {
         try (var redis = new RespClient(cluster.nodes().get(0).redisAddress())) {
-            Await.until("the table has a master", () -> redis.call("SENTINEL", "get-master-addr-by-name", table) != null);
+            Await.until(
+                    "the table has a master", () -> redis.call("SENTINEL", "get-master-addr-by-name", table) != null);
             var master = redis.call("SENTINEL", "get-master-addr-by-name", table);
             return cluster.nodes().stream()
                     .filter(node ->

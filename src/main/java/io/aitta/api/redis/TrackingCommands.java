@@ -1,6 +1,5 @@
 package io.aitta.api.redis;
 
-import java.util.stream.Stream;
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.push.Tracker;
 import io.aitta.api.redis.push.Tracker.Mode;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The subcommands of CLIENT for client-side caching, and its part in other commands: see {@link Tracking}. */
@@ -197,7 +197,8 @@ final class TrackingCommands {
         }
         var tracking = services.tracking();
         var inPartitions = tracking.invalidated(
-                steps.stream().flatMap(step -> step.written.stream()).filter(entry -> !entry.partition().isCoordinator()));
+                steps.stream().flatMap(step -> step.written.stream()).filter(entry -> !entry.partition()
+                        .isCoordinator()));
         var afterLocks = steps.stream().flatMap(Step::lockedForWriting).map(tracking::invalidatedAfterLock);
         var waits = Stream.concat(Stream.ofNullable(inPartitions), afterLocks).toArray(CompletableFuture[]::new);
         return waits.length == 0 ? null : CompletableFuture.allOf(waits);

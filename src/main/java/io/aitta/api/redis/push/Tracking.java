@@ -1,17 +1,16 @@
 package io.aitta.api.redis.push;
 
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
-import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
-import io.aitta.kv.rows.KeySpan;
-import io.aitta.kv.rows.Selection;
-import java.util.OptionalLong;
 import com.google.common.collect.MultimapBuilder;
 import com.google.common.collect.SetMultimap;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.security.Role;
 import java.time.Duration;
@@ -20,6 +19,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -175,7 +175,8 @@ public final class Tracking {
     /** A log index at which a partition has released its present locks; empty if that cannot be learned in time. */
     private CompletableFuture<OptionalLong> indexAfterLocks(PartitionId partition) {
         var routing = node.routing().now();
-        if (!routing.hasTable(partition.table()) || partition.partition() >= routing.table(partition.table()).partitions()) {
+        if (!routing.hasTable(partition.table())
+                || partition.partition() >= routing.table(partition.table()).partitions()) {
             return CompletableFuture.completedFuture(OptionalLong.empty());
         }
         // A strong scan waits for the locks. One key is enough.

@@ -1,0 +1,32 @@
+package io.aitta.search.query.syntax;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.indexes.Schema;
+import io.aitta.kv.indexes.SchemaField;
+import io.aitta.kv.redis.RedisException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * What the meaning of a query depends on, besides its text.
+ *
+ * @param textFields where a word without a field is searched
+ * @param stems false for VERBATIM
+ */
+public record QueryContext(
+        Schema schema,
+        int dialect,
+        Map<String, ByteString> parameters,
+        List<SchemaField> textFields,
+        Set<String> stopWords,
+        boolean stems) {
+
+    ByteString parameter(String name) {
+        var value = parameters.get(name);
+        if (value == null) {
+            throw new RedisException("No such parameter `" + name + "`");
+        }
+        return value;
+    }
+}

@@ -65,7 +65,12 @@ public sealed interface Node {
             int candidates,
             boolean isExact,
             String distanceName)
-            implements Node {}
+            implements Node {
+
+        public Nearest withFilter(Node other) {
+            return new Nearest(other, field, vector, count, candidates, isExact, distanceName);
+        }
+    }
 
     /** @param proximity null unless the query itself sets one for these children, as a phrase does */
     record And(List<Node> children, @Nullable Proximity proximity) implements Node {}

@@ -7,12 +7,14 @@ import io.aitta.kv.redis.RedisException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.LongConsumer;
 
 /**
  * What the meaning of a query depends on, besides its text.
  *
  * @param textFields where a word without a field is searched
  * @param stems false for VERBATIM
+ * @param memory is told the bytes that each use of a parameter may copy, and throws if they are too many
  */
 public record QueryContext(
         Schema schema,
@@ -20,13 +22,15 @@ public record QueryContext(
         Map<String, ByteString> parameters,
         List<SchemaField> textFields,
         Set<String> stopWords,
-        boolean stems) {
+        boolean stems,
+        LongConsumer memory) {
 
     ByteString parameter(String name) {
         var value = parameters.get(name);
         if (value == null) {
             throw new RedisException("No such parameter `" + name + "`");
         }
+        memory.accept(2L * value.size());
         return value;
     }
 }

@@ -1,0 +1,75 @@
+package io.aitta.search.query;
+
+import io.aitta.kv.json.JsonException;
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.search.fields.IndexView;
+import io.aitta.search.fields.QueryBudget;
+import java.util.function.LongSupplier;
+
+/**
+ * Runs the queries of a node on the caller's thread. Thread-safe. Methods throw {@link RedisException} for an error
+ * reply, and {@link java.io.UncheckedIOException} if the files of the index cannot be read.
+ */
+public final class Searches {
+
+    private final Cursors cursors;
+
+    /**
+     * @param cursorBytes the heap for the rows of all open cursors
+     * @param clock monotonic, in nanoseconds
+     */
+    public Searches(long cursorBytes, LongSupplier clock) {
+        this.cursors = new Cursors(cursorBytes, clock);
+    }
+
+    /**
+     * Runs FT.SEARCH or FT.AGGREGATE.
+     *
+     * @param table identifies the index's table. A cursor can be read only through the same table
+     */
+    public RedisReply run(Arguments call, IndexView view, boolean isResp3, QueryBudget budget, String table) {
+        if (call.size() < 3) {
+            throw call.wrongArity();
+        }
+        try {
+            return call.word(0).equals("FT.SEARCH")
+                    ? new SearchCommand(call, view, budget).run(isResp3)
+                    : new AggregateCommand(call, view, budget).run(isResp3, cursors, table);
+        } catch (JsonException.Limit e) {
+            throw RedisException.limit(e.getMessage());
+        } catch (JsonException e) {
+            throw new RedisException("ERR " + e.getMessage());
+        }
+    }
+
+    /** Runs {@code FT.CURSOR READ index id [COUNT rows]} or {@code FT.CURSOR DEL index id}. It reads no index. */
+    public RedisReply cursor(Arguments call, boolean isResp3, String table) {
+        if (call.size() < 4) {
+            throw call.wrongArity();
+        }
+        long id = Numbers.read(call.bytes(3)).orElseThrow(() -> new RedisException("Bad cursor ID"));
+        boolean reads = call.word(1).equals("READ");
+        if (!reads && !call.word(1).equals("DEL")) {
+            throw new RedisException("Unknown subcommand");
+        }
+        var options = new Options(call, 4);
+        long rows = reads && options.accept("COUNT") ? options.rows("COUNT") : 0;
+        if (options.hasNext()) {
+            throw RedisException.syntax();
+        }
+        if (reads) {
+            return cursors.read(table, id, rows, isResp3);
+        }
+        cursors.delete(table, id);
+        return Replies.OK;
+    }
+
+    /** Frees the memory of the cursors whose MAXIDLE has passed. Call it every few seconds. */
+    public void removeIdleCursors() {
+        cursors.removeIdle();
+    }
+}

@@ -1,0 +1,253 @@
+package io.aitta.search.query.rows;
+
+import io.aitta.kv.redis.RedisException;
+import io.aitta.search.fields.QueryBudget;
+import io.aitta.search.query.syntax.Decimals;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import java.util.function.DoubleConsumer;
+import java.util.function.Supplier;
+import java.util.function.ToDoubleFunction;
+import org.jspecify.annotations.Nullable;
+
+/** The functions of REDUCE. COUNT_DISTINCTISH and QUANTILE, which Redis estimates, are exact. */
+final class Reducers {
+
+    private static final int MAX_SAMPLE = 1000;
+
+    /** Computes one value for one group. */
+    interface Reducer {
+        void add(Row row);
+
+        Value result();
+    }
+
+    private final String function;
+    private final List<String> arguments;
+    private final Columns columns;
+    private final QueryBudget budget;
+
+    private Reducers(String function, List<String> arguments, Columns columns, QueryBudget budget) {
+        this.function = function.toUpperCase(Locale.ROOT);
+        this.arguments = arguments;
+        this.columns = columns;
+        this.budget = budget;
+    }
+
+    static Supplier<Reducer> of(String function, List<String> arguments, Columns columns, QueryBudget budget) {
+        return new Reducers(function, arguments, columns, budget).parse();
+    }
+
+    private Supplier<Reducer> parse() {
+        return switch (function) {
+            case "COUNT" -> count();
+            case "SUM" -> statistic(all -> all.count == 0 ? Double.NaN : all.sum);
+            case "AVG" -> statistic(all -> all.sum / all.count);
+            case "MIN" -> statistic(all -> all.min);
+            case "MAX" -> statistic(all -> all.max);
+            case "STDDEV" -> statistic(all -> all.count < 2 ? 0 : Math.sqrt(all.squares / (all.count - 1)));
+            case "COUNT_DISTINCT", "COUNT_DISTINCTISH" -> distinct(false);
+            case "TOLIST" -> distinct(true);
+            case "QUANTILE" -> quantile();
+            case "RANDOM_SAMPLE" -> sample();
+            case "FIRST_VALUE" -> firstValue();
+            default -> throw new RedisException("No such reducer: " + function);
+        };
+    }
+
+    private void requireArguments(Integer... counts) {
+        if (!List.of(counts).contains(arguments.size())) {
+            throw badArguments("wrong number of arguments");
+        }
+    }
+
+    private RedisException badArguments(String reason) {
+        return new RedisException("Bad arguments for " + function + ": " + reason);
+    }
+
+    private Column column(int position) {
+        String argument = arguments.get(position);
+        String name = argument.startsWith("@") ? argument.substring(1) : argument;
+        return columns.find(name)
+                .orElseThrow(() -> new RedisException("Property `" + name + "` not present in document or pipeline"));
+    }
+
+    private static Reducer reducer(Consumer<Row> add, Supplier<Value> result) {
+        return new Reducer() {
+            @Override
+            public void add(Row row) {
+                add.accept(row);
+            }
+
+            @Override
+            public Value result() {
+                return result.get();
+            }
+        };
+    }
+
+    /** Visits a value, or the items of a list. Skips null. */
+    private static void forEachItem(@Nullable Value value, Consumer<Value> visitor) {
+        if (value instanceof Value.Items list) {
+            list.items().forEach(visitor);
+        } else if (value != null && value != Value.NULL) {
+            visitor.accept(value);
+        }
+    }
+
+    private static Consumer<Row> numbersOf(Column column, DoubleConsumer visitor) {
+        return row -> forEachItem(column.get(row), value -> {
+            if (value.isNumber()) {
+                visitor.accept(value.toNumber());
+            }
+        });
+    }
+
+    private Supplier<Reducer> count() {
+        if (!arguments.isEmpty()) {
+            throw new RedisException("Count accepts 0 values only");
+        }
+        return () -> {
+            long[] count = {0};
+            return reducer(row -> count[0]++, () -> Value.of((double) count[0]));
+        };
+    }
+
+    /** Running statistics. The squared deviations from the mean are summed by Welford's method. */
+    private static final class Statistics {
+        private long count;
+        private double sum;
+        private double min = Double.POSITIVE_INFINITY;
+        private double max = Double.NEGATIVE_INFINITY;
+        private double mean;
+        private double squares;
+
+        void add(double number) {
+            count++;
+            sum += number;
+            min = Math.min(min, number);
+            max = Math.max(max, number);
+            double deviation = number - mean;
+            mean += deviation / count;
+            squares += deviation * (number - mean);
+        }
+    }
+
+    private Supplier<Reducer> statistic(ToDoubleFunction<Statistics> result) {
+        requireArguments(1);
+        var column = column(0);
+        return () -> {
+            var all = new Statistics();
+            return reducer(numbersOf(column, all::add), () -> Value.of(result.applyAsDouble(all)));
+        };
+    }
+
+    private Supplier<Reducer> distinct(boolean lists) {
+        requireArguments(1);
+        var column = column(0);
+        return () -> {
+            Set<Value> seen = new TreeSet<>(Value::compare);
+            Consumer<Value> add = value -> budget.hold(seen.add(value) ? Value.BYTES + value.heapBytes() : 0);
+            return reducer(
+                    row -> {
+                        var value = column.get(row);
+                        if (!lists && value instanceof Value.Items) {
+                            add.accept(value);
+                        } else {
+                            forEachItem(value, add);
+                        }
+                    },
+                    () -> lists ? new Value.Items(List.copyOf(seen)) : Value.of(seen.size()));
+        };
+    }
+
+    private final class Quantile {
+        private double[] numbers = new double[2];
+        private int size;
+
+        void add(double number) {
+            if (size == numbers.length) {
+                budget.hold(2L * Double.BYTES * size);
+                numbers = Arrays.copyOf(numbers, 2 * size);
+            }
+            numbers[size++] = number;
+        }
+
+        /** By the nearest rank. */
+        Value at(double share) {
+            Arrays.sort(numbers, 0, size);
+            return Value.of(size == 0 ? Double.NaN : numbers[Math.max(0, (int) Math.ceil(share * size) - 1)]);
+        }
+    }
+
+    /** A third argument sets the accuracy of Redis's estimate. */
+    private Supplier<Reducer> quantile() {
+        requireArguments(2, 3);
+        var column = column(0);
+        double share = Decimals.parse(arguments.get(1));
+        if (!(share >= 0 && share <= 1)) {
+            throw new RedisException("Percentage must be between 0.0 and 1.0");
+        }
+        return () -> {
+            var quantile = new Quantile();
+            return reducer(numbersOf(column, quantile::add), () -> quantile.at(share));
+        };
+    }
+
+    private Supplier<Reducer> sample() {
+        requireArguments(2);
+        var column = column(0);
+        double size = Decimals.parse(arguments.get(1));
+        if (!(size >= 0 && size <= MAX_SAMPLE && size == Math.rint(size))) {
+            throw badArguments("the sample size must be an integer from 0 to " + MAX_SAMPLE);
+        }
+        return () -> {
+            var reservoir = new ArrayList<Value>();
+            long[] seen = {0};
+            return reducer(
+                    row -> {
+                        var value = column.get(row);
+                        if (value == null) {
+                            return;
+                        }
+                        long place = ThreadLocalRandom.current().nextLong(++seen[0]);
+                        if (reservoir.size() < size) {
+                            budget.hold(value.heapBytes());
+                            reservoir.add(value);
+                        } else if (place < size) {
+                            budget.hold(value.heapBytes()
+                                    - reservoir.set((int) place, value).heapBytes());
+                        }
+                    },
+                    () -> new Value.Items(reservoir));
+        };
+    }
+
+    /** {@code FIRST_VALUE property [BY property [ASC | DESC]]}. */
+    private Supplier<Reducer> firstValue() {
+        requireArguments(1, 3, 4);
+        var column = column(0);
+        boolean descends = arguments.size() == 4 && arguments.get(3).equalsIgnoreCase("DESC");
+        if ((arguments.size() > 1 && !arguments.get(1).equalsIgnoreCase("BY"))
+                || (arguments.size() == 4 && !descends && !arguments.get(3).equalsIgnoreCase("ASC"))) {
+            throw badArguments("expected a property, BY, a property, and ASC or DESC");
+        }
+        var keys = arguments.size() == 1 ? List.<Sorter.Key>of() : List.of(new Sorter.Key(column(2), descends, false));
+        return () -> {
+            budget.hold(4 * Value.BYTES);
+            var best = new Sorter(budget);
+            keys.forEach(best::addKey);
+            best.limit(0, 1);
+            return reducer(row -> best.accept(row, none -> {}), () -> {
+                var value = column.get(best.worst());
+                return value == null ? Value.NULL : value;
+            });
+        };
+    }
+}

@@ -1,0 +1,63 @@
+package io.aitta.search.query.rows;
+
+import io.aitta.search.query.match.Hit;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** A hit or a group, with the values that the pipeline has computed for it. */
+public final class Row {
+
+    /** The order of rows of equal rank: that of the previous sorting or grouping, or else that of the writes. */
+    static final Comparator<Row> ARRIVAL = (one, other) -> one.sequence != other.sequence || one.hit == null
+            ? Long.compare(one.sequence, other.sequence)
+            : Hit.WRITE_ORDER.compare(one.hit(), other.hit());
+
+    /** The heap size of a row and its hit, without the key's bytes and the values. */
+    private static final int BYTES = 192;
+
+    private static final Value[] NO_VALUES = {};
+
+    /** Null for a group. */
+    private final @Nullable Hit hit;
+
+    private @Nullable Value[] slots = NO_VALUES;
+
+    /** The row's place in the output of the latest stage that orders rows; 0 before the first such stage. */
+    private long sequence;
+
+    public Row(@Nullable Hit hit) {
+        this.hit = hit;
+    }
+
+    /** The row must not be a group. */
+    public Hit hit() {
+        return Objects.requireNonNull(hit, "a group has no document");
+    }
+
+    @Nullable
+    Value get(int slot) {
+        return slot < slots.length ? slots[slot] : null;
+    }
+
+    void set(int slot, Value value) {
+        if (slot >= slots.length) {
+            slots = Arrays.copyOf(slots, slot + 2);
+        }
+        slots[slot] = value;
+    }
+
+    void setSequence(long place) {
+        sequence = place;
+    }
+
+    /** Must be called by a stage that keeps the row beyond {@link Stage#accept}. Returns the row's heap size. */
+    long retain() {
+        long bytes = BYTES + (hit == null ? 0 : hit.key().size());
+        for (var value : slots) {
+            bytes += value == null ? Long.BYTES : value.heapBytes();
+        }
+        return bytes;
+    }
+}

@@ -1,0 +1,32 @@
+package io.aitta.search.query.rows;
+
+import io.aitta.search.fields.QueryBudget;
+
+/** Memory that is needed only for one row. */
+final class Scratch {
+
+    private final QueryBudget budget;
+    private long bytes;
+
+    Scratch(QueryBudget budget) {
+        this.budget = budget;
+    }
+
+    void hold(long more) {
+        bytes += more;
+        budget.hold(more);
+    }
+
+    /** Accounts for a value, and checks the deadline, since a large value takes long to compute. */
+    Value hold(Value value) {
+        hold(value.heapBytes());
+        if (!(value instanceof Value.Numeric)) {
+            budget.checkTime();
+        }
+        return value;
+    }
+
+    void release() {
+        hold(-bytes);
+    }
+}

@@ -13,7 +13,8 @@ record Property(String source, String name) {
     static List<Property> list(String option, List<String> arguments) {
         var properties = new ArrayList<Property>();
         for (int i = 0; i < arguments.size(); i++) {
-            String source = withoutAt(arguments.get(i));
+            // Redis takes the @ as part of the name in RETURN.
+            String source = option.equals("LOAD") ? withoutAt(arguments.get(i)) : arguments.get(i);
             boolean isRenamed = i + 1 < arguments.size() && arguments.get(i + 1).equalsIgnoreCase("AS");
             i += isRenamed ? 2 : 0;
             if (i == arguments.size()) {

@@ -179,12 +179,15 @@ final class Functions {
         return Value.of(count);
     }
 
-    /** A negative offset counts from the end, and a negative length leaves that many bytes out. */
+    /**
+     * A negative offset counts from the end, and a negative length leaves that many bytes out. As in Redis, an offset
+     * before the start gives the empty string.
+     */
     private static Value substring(Call call) {
         var text = call.bytes(0);
         long offset = call.integer(1);
         long length = call.integer(2);
-        long start = Math.max(0, Math.min(offset < 0 ? text.size() + offset : offset, text.size()));
+        long start = Math.abs(offset) > text.size() ? text.size() : offset < 0 ? text.size() + offset : offset;
         long end = length < 0 ? Math.max(start, text.size() + length) : Math.min(text.size(), start + length);
         return Value.of(ByteString.copyFrom(text.substring((int) start, (int) end).toByteArray()));
     }

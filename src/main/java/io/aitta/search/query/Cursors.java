@@ -68,7 +68,8 @@ final class Cursors {
             this.idleNanos = TimeUnit.MILLISECONDS.toNanos(settings.idleMillis());
             this.pageBytes = Math.min(PAGE_BYTES, maxReplyBytes);
             this.pageRows = settings.pageRows();
-            this.bytes = CURSOR_BYTES + rows.stream().mapToLong(Cursors::heapBytes).sum();
+            this.bytes =
+                    CURSOR_BYTES + rows.stream().mapToLong(Cursors::heapBytes).sum();
         }
 
         List<ByteString> nextPage() {

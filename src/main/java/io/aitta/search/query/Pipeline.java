@@ -20,7 +20,9 @@ final class Pipeline {
 
     /** @param index into {@link Matches#distanceNames} */
     static Column distance(int index) {
-        return row -> Float.isNaN(row.hit().distance(index)) ? null : Value.of(row.hit().distance(index));
+        return row -> Float.isNaN(row.hit().distance(index))
+                ? null
+                : Value.of(row.hit().distance(index));
     }
 
     static void addDistances(Matches matches, Columns columns) {

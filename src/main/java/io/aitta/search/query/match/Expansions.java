@@ -53,14 +53,17 @@ final class Expansions {
         automaton = hasAutomaton
                 ? new CompiledAutomaton(new LevenshteinAutomata(text, false).toAutomaton(edits), true, false)
                 : null;
-        int[] characters = form == Form.WILDCARD ? wildcard(text) : text.codePoints().toArray();
+        int[] characters =
+                form == Form.WILDCARD ? wildcard(text) : text.codePoints().toArray();
         prefix = form == Form.PREFIX ? pattern : form == Form.WILDCARD ? literalStart(pattern) : new BytesRef();
         test = switch (form) {
             case PREFIX -> term -> true;
             case SUFFIX -> term -> StringHelper.endsWith(term, pattern);
             case INFIX -> term -> contains(term, pattern);
             case WILDCARD -> term -> matches(characters, text(term).codePoints().toArray());
-            default -> term -> term.length > 0 && isWithin(edits, characters, text(term).codePoints().toArray());
+            default ->
+                term -> term.length > 0
+                        && isWithin(edits, characters, text(term).codePoints().toArray());
         };
     }
 

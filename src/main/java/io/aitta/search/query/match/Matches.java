@@ -110,7 +110,15 @@ public final class Matches {
             Scan.Segments hits = segment -> hitsIn(segment, matchers, needsScores, visitor);
             var query = query(matchers);
             return root instanceof Node.Nearest nearest
-                    ? scan.forEach(new Neighbors(view, scan, budget, nearest, yields.get(0).target()).find(query), hits)
+                    ? scan.forEach(
+                            new Neighbors(
+                                            view,
+                                            scan,
+                                            budget,
+                                            nearest,
+                                            yields.get(0).target())
+                                    .find(query),
+                            hits)
                     : scan.forEach(query, hits);
         });
     }
@@ -140,7 +148,8 @@ public final class Matches {
         return scan.searcher().rewrite(all.build());
     }
 
-    private Scan.Visitor hitsIn(LeafReaderContext segment, Matchers matchers, boolean needsScores, Consumer<Hit> visitor)
+    private Scan.Visitor hitsIn(
+            LeafReaderContext segment, Matchers matchers, boolean needsScores, Consumer<Hit> visitor)
             throws IOException {
         var values = new SegmentValues(segment.reader(), view.schema().fields().size());
         var scoring = needsScores && options.scorer() == MatchOptions.Scorer.BM25STD

@@ -45,7 +45,9 @@ final class Neighbors {
     /** Returns the numbers of the documents in ascending order. */
     int[] find(Query filter) throws IOException {
         int candidates = Math.max(clause.count(), clause.candidates());
-        if (clause.count() > 0 && !clause.isExact() && candidates < view.reader().numDocs()) {
+        if (clause.count() > 0
+                && !clause.isExact()
+                && candidates < view.reader().numDocs()) {
             scan.forEach(searchGraph(filter, candidates), this::offerIn);
         }
         // A graph may have unreachable nodes, for example among equal vectors.
@@ -59,7 +61,8 @@ final class Neighbors {
     private int[] searchGraph(Query filter, int candidates) throws IOException {
         var reader = view.reader();
         for (var segment : reader.leaves()) {
-            budget.hold((long) CANDIDATE_BYTES * Math.min(candidates, segment.reader().maxDoc()));
+            budget.hold((long) CANDIDATE_BYTES
+                    * Math.min(candidates, segment.reader().maxDoc()));
         }
         // The bit sets of the visited nodes and of the filter.
         budget.hold(2L * reader.maxDoc() / Byte.SIZE);

@@ -61,7 +61,8 @@ final class Scan {
         int next = 0;
         for (var segment : searcher.getIndexReader().leaves()) {
             collector.doSetNextReader(segment);
-            while (next < docs.length && docs[next] < segment.docBase + segment.reader().maxDoc()) {
+            while (next < docs.length
+                    && docs[next] < segment.docBase + segment.reader().maxDoc()) {
                 collector.collect(docs[next++] - segment.docBase);
             }
         }

@@ -74,10 +74,12 @@ final class Vocabulary {
 
     /** A stemmed word also matches the words that have its stem, and the stem itself, except in fields with NOSTEM. */
     private List<Alternatives> ofWord(Node.Word word) throws IOException {
-        budget.hold((long) CLAUSE_BYTES * word.fields().size() + 2L * word.text().length());
+        budget.hold(
+                (long) CLAUSE_BYTES * word.fields().size() + 2L * word.text().length());
         var alternatives = new ArrayList<Alternatives>();
         var places = wordPlaces(word.fields());
-        alternatives.add(new Alternatives(terms(TextFields.term(word.text()), word.form(), places), places, wordFields));
+        alternatives.add(
+                new Alternatives(terms(TextFields.term(word.text()), word.form(), places), places, wordFields));
         var stemmed =
                 word.fields().stream().filter(field -> !field.has(Flag.NOSTEM)).toList();
         if (word.form() == Form.STEMMED && !stemmed.isEmpty()) {

@@ -128,7 +128,9 @@ public final class Documents {
         }
         return !isVerbatim
                 ? first
-                : column(first, row -> path.first(json(row)).map(Documents::verbatim).orElse(null));
+                : column(
+                        first,
+                        row -> path.first(json(row)).map(Documents::verbatim).orElse(null));
     }
 
     private static Column column(Column value, Column shown) {
@@ -170,7 +172,10 @@ public final class Documents {
             var brackets = ByteString.copyFromUtf8("[]");
             visitor.accept(
                     ROOT,
-                    Value.of(listsAllValues ? brackets.substring(0, 1).concat(text).concat(brackets.substring(1)) : text));
+                    Value.of(
+                            listsAllValues
+                                    ? brackets.substring(0, 1).concat(text).concat(brackets.substring(1))
+                                    : text));
             return;
         }
         hash(row).visit(ByteString.EMPTY, (name, value) -> {

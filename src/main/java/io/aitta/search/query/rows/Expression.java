@@ -15,7 +15,8 @@ interface Expression {
             var value = column.get(row);
             if (value == null) {
                 throw new RedisException(
-                        "Could not find the value for a parameter name, consider using EXISTS if applicable for " + name);
+                        "Could not find the value for a parameter name, consider using EXISTS if applicable for "
+                                + name);
             }
             return value;
         }

@@ -29,8 +29,8 @@ final class ExpressionParser {
             List.of("*", "/", "%"),
             List.of("^"));
 
-    private static final Pattern NUMBER = Pattern.compile(
-            "[+-]?(?:inf\\b|(?:\\d++\\.?\\d*+|\\.\\d++)(?:e[+-]?\\d++)?)", Pattern.CASE_INSENSITIVE);
+    private static final Pattern NUMBER =
+            Pattern.compile("[+-]?(?:inf\\b|(?:\\d++\\.?\\d*+|\\.\\d++)(?:e[+-]?\\d++)?)", Pattern.CASE_INSENSITIVE);
 
     private final String text;
     private final Columns columns;
@@ -77,8 +77,8 @@ final class ExpressionParser {
 
     private Expression operand() {
         if (++depth > MAX_DEPTH || ++operands > MAX_OPERANDS) {
-            throw RedisException.limit(
-                    "the expression has more than " + MAX_OPERANDS + " operands, or more than " + MAX_DEPTH + " levels");
+            throw RedisException.limit("the expression has more than " + MAX_OPERANDS + " operands, or more than "
+                    + MAX_DEPTH + " levels");
         }
         var operand = nestedOperand();
         depth--;
@@ -203,8 +203,8 @@ final class ExpressionParser {
             case "/" -> arithmetic(left, right, (a, b) -> b == 0 ? Double.NaN : a / b);
             case "%" -> arithmetic(left, right, (a, b) -> a % b);
             // Java and C disagree about the powers of 1 and -1.
-            default -> arithmetic(
-                    left, right, (a, b) -> a == 1 || (a == -1 && Double.isInfinite(b)) ? 1 : Math.pow(a, b));
+            default ->
+                arithmetic(left, right, (a, b) -> a == 1 || (a == -1 && Double.isInfinite(b)) ? 1 : Math.pow(a, b));
         };
     }
 

@@ -99,13 +99,16 @@ final class Functions {
             requireArguments(name, arguments, 1, 1);
             var only = arguments.get(0);
             return row -> {
-                var value = only instanceof Expression.Property property ? property.column().get(row) : only.of(row);
+                var value = only instanceof Expression.Property property
+                        ? property.column().get(row)
+                        : only.of(row);
                 return Value.of(value != null && value != Value.NULL);
             };
         }
         if (name.equals("case")) {
             requireArguments(name, arguments, 3, 3);
-            return row -> arguments.get(arguments.get(0).of(row).isTrue() ? 1 : 2).of(row);
+            return row ->
+                    arguments.get(arguments.get(0).of(row).isTrue() ? 1 : 2).of(row);
         }
         var definition = ALL.get(name);
         if (definition == null) {
@@ -146,7 +149,9 @@ final class Functions {
             if (!(call.value(0) instanceof Value.Text text)) {
                 return Value.NULL;
             }
-            return text.bytes().isValidUtf8() ? Value.of(change.apply(text.bytes().toStringUtf8())) : text;
+            return text.bytes().isValidUtf8()
+                    ? Value.of(change.apply(text.bytes().toStringUtf8()))
+                    : text;
         });
     }
 
@@ -189,7 +194,8 @@ final class Functions {
         long length = call.integer(2);
         long start = Math.abs(offset) > text.size() ? text.size() : offset < 0 ? text.size() + offset : offset;
         long end = length < 0 ? Math.max(start, text.size() + length) : Math.min(text.size(), start + length);
-        return Value.of(ByteString.copyFrom(text.substring((int) start, (int) end).toByteArray()));
+        return Value.of(
+                ByteString.copyFrom(text.substring((int) start, (int) end).toByteArray()));
     }
 
     private static Value format(Call call) {
@@ -208,7 +214,9 @@ final class Functions {
                 throw new RedisException("Not enough arguments for format");
             } else {
                 var value = call.value(next++);
-                byte[] bytes = (value == Value.NULL ? Value.of("(null)") : value).toText().toByteArray();
+                byte[] bytes = (value == Value.NULL ? Value.of("(null)") : value)
+                        .toText()
+                        .toByteArray();
                 output.write(bytes, 0, bytes.length);
             }
         }

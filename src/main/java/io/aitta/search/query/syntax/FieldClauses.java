@@ -67,7 +67,8 @@ final class FieldClauses {
 
     static void requireEmptyIndexed(List<SchemaField> fields) {
         if (!fields.isEmpty() && fields.stream().noneMatch(field -> field.has(Flag.INDEXEMPTY))) {
-            throw new RedisException("Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+            throw new RedisException(
+                    "Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
         }
     }
 
@@ -126,7 +127,8 @@ final class FieldClauses {
         tokens.expect(")");
         var field = context.schema().field(tokens.text(name)).orElseThrow(() -> tokens.error("Unknown field", name));
         if (!field.has(Flag.INDEXMISSING)) {
-            throw new RedisException("'ismissing' requires field '" + field.name() + "' to be defined with 'INDEXMISSING'");
+            throw new RedisException(
+                    "'ismissing' requires field '" + field.name() + "' to be defined with 'INDEXMISSING'");
         }
         return new Node.Missing(field);
     }
@@ -135,8 +137,8 @@ final class FieldClauses {
         tokens.next();
         double radius = tokens.number();
         if (radius < 0) {
-            throw new RedisException("Error parsing vector similarity query: negative radius (" + Decimals.format(radius)
-                    + ") given in a range query");
+            throw new RedisException("Error parsing vector similarity query: negative radius ("
+                    + Decimals.format(radius) + ") given in a range query");
         }
         var vector = vector(field);
         tokens.expect("]");
@@ -175,7 +177,8 @@ final class FieldClauses {
         var blob = tokens.value(tokens.plain());
         if (blob.size() != field.vector().blobBytes()) {
             throw new RedisException("Error parsing vector similarity query: query vector blob size (" + blob.size()
-                    + ") does not match index's expected size (" + field.vector().blobBytes() + ").");
+                    + ") does not match index's expected size ("
+                    + field.vector().blobBytes() + ").");
         }
         return blob;
     }

@@ -19,8 +19,8 @@ final class Lexer {
 
     private static final String SYMBOLS = "(){}[]|-~:;%*\"";
     private static final List<String> COMPARISONS = List.of("==", "!=", ">=", "<=", ">", "<");
-    private static final Pattern NUMBER =
-            Pattern.compile("[+-]?inf(?:inity)?|-?(?:\\d++(?:\\.\\d++)?|\\.\\d++)(?:e[+-]?\\d++)?", Pattern.CASE_INSENSITIVE);
+    private static final Pattern NUMBER = Pattern.compile(
+            "[+-]?inf(?:inity)?|-?(?:\\d++(?:\\.\\d++)?|\\.\\d++)(?:e[+-]?\\d++)?", Pattern.CASE_INSENSITIVE);
 
     private final String query;
     private final boolean isLegacy;

@@ -170,7 +170,8 @@ public final class QueryParser {
             distance++;
         }
         var word = word(
-                tokens.plain(), List.of(Form.FUZZY_1, Form.FUZZY_2, Form.FUZZY_3).get(distance - 1));
+                tokens.plain(),
+                List.of(Form.FUZZY_1, Form.FUZZY_2, Form.FUZZY_3).get(distance - 1));
         for (int i = 0; i < distance; i++) {
             tokens.expect("%");
         }
@@ -198,7 +199,8 @@ public final class QueryParser {
 
     private @Nullable Node fieldClause() {
         var names = new ArrayList<>(List.of(tokens.next()));
-        if (tokens.peek().kind() == Kind.SYMBOL && "=!<>".indexOf(tokens.peek().text().charAt(0)) >= 0) {
+        if (tokens.peek().kind() == Kind.SYMBOL
+                && "=!<>".indexOf(tokens.peek().text().charAt(0)) >= 0) {
             return clauses.comparison(names.get(0));
         }
         while (tokens.accept("|")) {

@@ -88,7 +88,8 @@ final class Tokens {
         }
         double number = Decimals.parse(text(next()));
         if (Double.isNaN(number)) {
-            throw new RedisException("Invalid numeric value (" + text(token) + ") for parameter `" + token.text() + "`");
+            throw new RedisException(
+                    "Invalid numeric value (" + text(token) + ") for parameter `" + token.text() + "`");
         }
         return isNegated ? -number : number;
     }
@@ -108,7 +109,8 @@ final class Tokens {
     /** The error for the next token. Like Redis, it quotes the nearest word at or before that token. */
     RedisException syntaxError() {
         int near = Math.min(position, tokens.size() - 1);
-        while (near > 0 && (tokens.get(near).kind() == Kind.SYMBOL || tokens.get(near).kind() == Kind.END)) {
+        while (near > 0
+                && (tokens.get(near).kind() == Kind.SYMBOL || tokens.get(near).kind() == Kind.END)) {
             near--;
         }
         int offset = peek().kind() == Kind.END ? tokens.get(near).offset() : peek().offset();

@@ -78,11 +78,26 @@ export function tablesTable() {
       { label: 'Write p99', number: true, of: ({ status }) => latency(status?.traffic?.write_p99_millis) },
       { label: 'Max lag', number: true, of: ({ status, own }) => count(status?.max_lag ?? Math.max(0, ...own.map(maxLag))) },
       { label: 'Time to live', number: true, of: ({ table }) => timeToLive(table) },
-      { label: 'Kind', of: ({ table }) => (table.sharded ? 'sharded' : 'single') },
+      { label: 'Splits', of: ({ table }) => (table.sharded ? 'auto' : 'manual') },
+      { label: 'Cross partitions', number: true, of: ({ status }) => crossing(status?.cross_partition) },
       { label: 'Slots', of: ({ own }) => slotBar(own) },
     ],
     { caption: 'Tables', keyOf: ({ table }) => table.name, empty: 'There is no table.' },
   );
+}
+
+/** The share of a table's requests that its coordinator has run. The tooltip has the turns, lock waits and causes. */
+function crossing(traffic) {
+  if (!traffic || number(traffic.requests) === 0) {
+    return '–';
+  }
+  const share = (requests) => `${((100 * number(requests)) / number(traffic.requests)).toFixed(1)} %`;
+  const turns = number(traffic.turns);
+  const lines = [
+    `${plural(turns, 'turn')}${turns > 0 ? ` of ${millis(number(traffic.turn_micros) / 1000 / turns)}` : ''}, ${plural(number(traffic.lock_waits), 'lock wait')}`,
+    ...(traffic.causes ?? []).map((cause) => `${cause.name}: ${share(cause.requests)}`),
+  ];
+  return el('span', { title: lines.join('\n') }, share(traffic.crossing));
 }
 
 /** A table's slots, with a segment for each partition. */

@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.common.SlotRange;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -41,6 +43,11 @@ public final class RequestContext {
     private @Nullable PartitionId partition;
     /** The key that the request is for; null unless there is exactly one. */
     private byte @Nullable [] key;
+
+    /** The smallest range with the slots of all declared keys; null if unknown, or if the request has one key. */
+    private @Nullable SlotRange slots;
+    /** The SHA-1 of the request's first script; null if it has none. */
+    private @Nullable String script;
 
     /** The encoded operation of a write to one partition; null for other requests. */
     private byte @Nullable [] write;
@@ -90,6 +97,32 @@ public final class RequestContext {
         table = of.table();
         partition = of;
         key = ofKey;
+    }
+
+    /** Stores what decides whether an atomic request crosses partitions: the slots of its keys, and its script. */
+    public void setKeys(@Nullable SlotRange ofKeys, @Nullable RedisRequest redis) {
+        slots = ofKeys;
+        for (int i = 0; redis != null && script == null && i < redis.getCommandsCount(); i++) {
+            script = redis.getCommands(i).hasScript() ? redis.getCommands(i).getScript().getSha() : null;
+        }
+    }
+
+    /**
+     * Stores the partition that has responded. It is not the expected one after a split, or if a script has used
+     * undeclared keys of another partition.
+     */
+    public void setResponder(PartitionId responder) {
+        partition = responder;
+    }
+
+    @Nullable
+    SlotRange slots() {
+        return slots;
+    }
+
+    @Nullable
+    String script() {
+        return script;
     }
 
     /** @param described called only if the request is slow, on the thread that records it */

@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.metrics.CrossPartitionMeter;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Outcome;
@@ -17,12 +18,14 @@ import java.util.Locale;
  */
 public final class RequestRecorder {
     private final RequestMetrics metrics;
+    private final CrossPartitionMeter crossPartition;
     private final SlowLog slowLog;
     private final Tracing tracing;
     private final ErrorLog errorLog;
 
     public RequestRecorder(Metrics metrics) {
         this.metrics = metrics.requests();
+        this.crossPartition = metrics.crossPartition();
         this.slowLog = metrics.slowLog();
         this.tracing = metrics.tracing();
         this.errorLog = new ErrorLog(metrics.errorsPerSecond());
@@ -79,6 +82,7 @@ public final class RequestRecorder {
 
     private void ended(RequestContext context, Outcome outcome, String outcomeName, long nanos) {
         context.operation().ended(context.table(), outcome, nanos);
+        countKeys(context);
         var command = context.command();
         boolean slow = (context.operation().kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
         if (slow || tracing.isOn()) {
@@ -89,6 +93,19 @@ public final class RequestRecorder {
             if (tracing.isOn()) {
                 tracing.ended(request, context.origin.traceparent(), outcome.isFailure());
             }
+        }
+    }
+
+    private void countKeys(RequestContext context) {
+        var partition = context.partition();
+        if (partition == null) {
+            return;
+        }
+        var operation = context.operation();
+        crossPartition.request(
+                partition.table(), operation.name(), context.script(), context.slots(), partition.isCoordinator());
+        if (partition.isCoordinator()) {
+            operation.crossedPartitions(partition.table());
         }
     }
 

@@ -96,6 +96,10 @@ public final class Metrics implements AutoCloseable {
         return replicas;
     }
 
+    public CrossPartitionMeter crossPartition() {
+        return replicas.transactions().byTable();
+    }
+
     public SlowLog slowLog() {
         return slowLog;
     }

@@ -22,9 +22,11 @@ public final class ReplicaMetrics {
     private final Counter snapshotBytes;
     private final Counter failures;
     private final Counter expiredKeys;
+    private final TransactionMetrics transactions;
     private volatile long maxLag;
 
     ReplicaMetrics(MeterRegistry registry) {
+        transactions = new TransactionMetrics(registry);
         operations = DistributionSummary.builder("aitta.batch.operations")
                 .description("Operations per log entry of this node's primaries")
                 .serviceLevelObjectives(1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096)
@@ -74,6 +76,10 @@ public final class ReplicaMetrics {
     /** An instance whose metrics are not exported. */
     public static ReplicaMetrics none() {
         return new ReplicaMetrics(new CompositeMeterRegistry());
+    }
+
+    public TransactionMetrics transactions() {
+        return transactions;
     }
 
     /** Counts a batch that a primary has put into its log. */

@@ -1,5 +1,7 @@
 package io.aitta.metrics;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Optional;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
@@ -155,11 +157,19 @@ public final class RequestMetrics {
          * @param nanos the time since the request was read
          */
         public void ended(String table, Outcome outcome, long nanos) {
+            metersOf(table).timer(outcome).record(nanos, TimeUnit.NANOSECONDS);
+        }
+
+        /** Counts a request that the table's coordinator has run. It is also counted by {@link #ended}. */
+        public void crossedPartitions(String table) {
+            metersOf(table).crossing().increment();
+        }
+
+        private TableMeters metersOf(String table) {
             var meters = tables.get(table);
-            if (meters == null) {
-                meters = tables.computeIfAbsent(labels.of(table), label -> new TableMeters(name, label));
-            }
-            meters.timer(outcome).record(nanos, TimeUnit.NANOSECONDS);
+            return meters != null
+                    ? meters
+                    : tables.computeIfAbsent(labels.of(table), label -> new TableMeters(name, label));
         }
     }
 
@@ -168,6 +178,7 @@ public final class RequestMetrics {
         private final String operation;
         private final String table;
         private final Map<Outcome, Timer> timers = new ConcurrentHashMap<>();
+        private volatile @Nullable Counter crossing;
 
         TableMeters(String operation, String table) {
             this.operation = operation;
@@ -186,6 +197,19 @@ public final class RequestMetrics {
                             .tag("outcome", is.label())
                             .serviceLevelObjectives(Latency.bounds())
                             .register(registry));
+        }
+
+        Counter crossing() {
+            var counter = crossing;
+            if (counter == null) {
+                counter = Counter.builder("aitta.cross.partition.requests")
+                        .description("Requests that a table's coordinator has run")
+                        .tag("operation", operation)
+                        .tag("table", table)
+                        .register(registry);
+                crossing = counter;
+            }
+            return counter;
         }
 
         /**
@@ -208,6 +232,7 @@ public final class RequestMetrics {
         void remove() {
             timers.values().forEach(registry::remove);
             timers.clear();
+            Optional.ofNullable(crossing).ifPresent(registry::remove);
         }
     }
 }

@@ -88,7 +88,7 @@ class BadInputTest {
                 wrong("txn --file /no/such", "aitta txn: there is no file '/no/such'"),
                 wrong(
                         "table alter t",
-                        "nothing to change; give --sharded, --default-ttl, --default-consistency, --max-value-"),
+                        "nothing to change; give --auto-splits, --manual-splits, --default-ttl"),
                 wrong("table alter t --redis-mode x", "--redis-mode is one of auto, cluster or standalone"),
                 wrong("table alter t --default-ttl x", "'x' is not a time above zero"),
                 wrong("table alter t --default-consistency x", "--default-consistency is one of strong, session or"),

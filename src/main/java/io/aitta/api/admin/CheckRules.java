@@ -219,6 +219,7 @@ final class CheckRules {
         balancing();
         upgrade();
         findings.addAll(new RegionChecks(cluster).advice());
+        findings.addAll(new LockChecks(cluster.topology(), cluster.reports()).findings());
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
         cluster.reports().nodes().forEach(this::seeds);
@@ -582,7 +583,12 @@ final class CheckRules {
             about(
                     CHECK_VERDICT_CRITICAL,
                     partition,
-                    "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
+                    isCoordinator(partition)
+                            ? "has lost all its replicas. It holds no keys, so it can be replaced: aitta partition recover "
+                                    + partition.getTable() + " " + PartitionId.COORDINATOR + " --unsafe"
+                            : "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
+        } else if (isCoordinator(partition)) {
+            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: requests that cross partitions fail, and locked keys stay locked");
         } else if (partition.hasParent() && partition.getTerm() == 0) {
             // A partition that is being split off has no primary until the store has flushed, which can take longer
             // than the pause before the second check. If its nodes are down, its parent has a critical finding.
@@ -604,14 +610,14 @@ final class CheckRules {
                                     + table.partitionsWanted() + " partitions")
                     .setTable(table.name());
         }
-        for (PartitionInfo partition : cluster.topology().partitionsOf(table.name())) {
+        for (PartitionInfo partition : cluster.topology().groupsOf(table.name())) {
             partition
                     .splittingFrom()
                     .map(parent -> "is being split from partition " + parent.partition())
                     .or(() -> cluster.reports()
                             .usage()
                             .of(partition)
-                            .flatMap(usage -> SplitPolicy.advice(cluster.splits(), table, usage)))
+                            .flatMap(usage -> SplitPolicy.advice(cluster.splits(), table, usage, cluster.reports().usage().crossingIfSplit(usage))))
                     .ifPresent(
                             what -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, name(partition.message()) + " " + what)
                                     .setTable(table.name())
@@ -774,7 +780,11 @@ final class CheckRules {
     }
 
     private static String name(Partition partition) {
-        return partition.getTable() + "/" + partition.getPartition();
+        return partition.getTable() + "/" + partition.getPartition() + (isCoordinator(partition) ? " (coordinator)" : "");
+    }
+
+    private static boolean isCoordinator(Partition partition) {
+        return partition.getPartition() == PartitionId.COORDINATOR;
     }
 
     private CheckFinding.Builder add(CheckVerdict severity, CheckKind kind, String message) {

@@ -1,5 +1,7 @@
 package io.aitta.api.admin;
 
+import io.aitta.proto.record.v1.CrossPartitionQuery;
+import io.aitta.partition.agent.CrossPartitionReports;
 import com.google.common.collect.Maps;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -52,12 +54,14 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                 request.getTable().isEmpty() ? topology.partitions() : topology.groupsOf(request.getTable());
         var query = NodeQuery.newBuilder()
                 .setLoad(true)
+                .setCrossPartition(CrossPartitionQuery.newBuilder().setTable(request.getTable()))
                 .setHistory(request.getHistory())
                 .build();
         // Ask every node, because only the primary knows the lag of its secondaries.
         return live.ofNodes(ids(nodes("")), query, wanted, call.deadlineNanos()).thenApply(reports -> {
             var loads = new HashMap<NodeId, LoadReport>();
             ids(nodes).forEach(node -> reports.node(node).ifPresent(own -> loads.put(node, own.getLoad())));
+            var reported = Maps.filterKeys(reports.nodes(), loads::containsKey);
             var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), loads);
             var response = GetInfoResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
@@ -73,10 +77,14 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
             messages.current().getTablesList().stream()
                     .filter(table ->
                             request.getTable().isEmpty() || request.getTable().equals(table.getName()))
-                    .forEach(table -> response.addTables(report.table(table)));
+                    .forEach(table -> {
+                        var status = response.addTablesBuilder().mergeFrom(report.table(table));
+                        if (table.hasCoordinator()) {
+                            status.setCrossPartition(CrossPartitionReports.combined(table.getName(), reported.values()));
+                        }
+                    });
             nodes.forEach(node -> response.addNodes(report.node(node)));
             if (request.getHistory()) {
-                var reported = Maps.filterKeys(reports.nodes(), loads::containsKey);
                 response.addAllHistory(InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
             }
             return response.build();
@@ -121,6 +129,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
         var nodes = ids(nodes(request.getNode()));
         var query = NodeQuery.newBuilder()
                 .setSlowLog(request.toBuilder().setLimit(most))
+                .setCrossPartition(CrossPartitionQuery.newBuilder().setTable(request.getTable()))
                 .build();
         return live.ofNodes(nodes, query, List.of(), call.deadlineNanos()).thenApply(reports -> {
             var response =
@@ -135,6 +144,12 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .filter(hot ->
                             request.getTable().isEmpty() || request.getTable().equals(id.table()))
                     .ifPresent(hot -> response.addHotKeys(encoded(id, hot))));
+            for (var table : view.current().tables()) {
+                var traffic = CrossPartitionReports.combined(table.name(), reports.nodes().values());
+                if (traffic.getCrossing() > 0) {
+                    response.putCrossPartition(table.name(), traffic);
+                }
+            }
             nodes.stream()
                     .filter(node -> reports.node(node).isEmpty())
                     .forEach(node -> response.addSilentNodes(node.value()));

@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import io.aitta.proto.v1.Table;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -107,6 +108,11 @@ record ReplicaService(
             return CompletableFuture.completedFuture(ListPartitionsResponse.newBuilder()
                     .setEpoch(now.getEpoch())
                     .addAllPartitions(wanted)
+                    .addAllCoordinators(now.getTablesList().stream()
+                            .filter(table -> request.getTable().isEmpty() || request.getTable().equals(table.getName()))
+                            .filter(Table::hasCoordinator)
+                            .map(Table::getCoordinator)
+                            .toList())
                     .build());
         }
         if (wanted.size() > MAX_LIVE) {
@@ -117,15 +123,19 @@ record ReplicaService(
                             + "; ask for one table, or leave out live");
         }
         Topology topology = view.current();
-        List<PartitionInfo> partitions = request.getTable().isEmpty()
-                ? topology.partitions().stream()
-                        .filter(partition -> !partition.id().isCoordinator())
-                        .toList()
-                : topology.partitionsOf(request.getTable());
-        return live.ofGroups(partitions, call.deadlineNanos()).thenApply(reports -> ListPartitionsResponse.newBuilder()
-                .setEpoch(topology.epoch().value())
-                .addAllPartitions(LivePartition.all(topology, partitions, reports))
-                .build());
+        List<PartitionInfo> groups =
+                request.getTable().isEmpty() ? topology.partitions() : topology.groupsOf(request.getTable());
+        return live.ofGroups(groups, call.deadlineNanos()).thenApply(reports -> {
+            var response = ListPartitionsResponse.newBuilder().setEpoch(topology.epoch().value());
+            for (Partition group : LivePartition.all(topology, groups, reports)) {
+                if (group.getPartition() == PartitionId.COORDINATOR) {
+                    response.addCoordinators(group);
+                } else {
+                    response.addPartitions(group);
+                }
+            }
+            return response.build();
+        });
     }
 
     CompletionStage<ListMigrationsResponse> listMigrations(ListMigrationsRequest request, Call call) {

@@ -1,5 +1,12 @@
 package io.aitta.api.admin;
 
+import io.aitta.topology.reconciler.SplitAdvice;
+import io.aitta.common.NodeId;
+import io.aitta.topology.NodeInfo;
+import io.aitta.proto.v1.SplitEstimate;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.partition.agent.CrossPartitionReports;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
@@ -36,7 +43,7 @@ import java.util.concurrent.CompletionStage;
  * Lists and describes tables from the topology that this node knows, and sends requested changes to the orchestrator.
  * Thread-safe.
  */
-record TableService(AdminCommandSender commands, TopologyView view, TopologySource messages, LimitSettings limits) {
+record TableService(AdminCommandSender commands, TopologyView view, TopologySource messages, LiveStateCollector live, LimitSettings limits) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
         checkValueLimit(request.getOptions());
         return commands.send(request, call).thenApply(done -> {
@@ -64,7 +71,30 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
             return commands.send(request, call).thenApply(done -> plan(done.epoch(), partitions, request));
         }
         AdminCommandSender.dryRun(now, request, Set.of());
-        return CompletableFuture.completedFuture(plan(now.epoch().value(), partitions, request));
+        var plan = plan(now.epoch().value(), partitions, request);
+        return request.getCancel()
+                ? CompletableFuture.completedFuture(plan)
+                : estimate(now, request.getName(), plan, call)
+                        .thenApply(estimate -> plan.toBuilder().setEstimate(estimate).build());
+    }
+
+    /** Asks every node which of its recent requests to the table would cross the planned partitions. */
+    private CompletionStage<SplitEstimate> estimate(
+            io.aitta.topology.Topology now, String table, SplitTableResponse plan, Call call) {
+        var query = NodeQuery.newBuilder();
+        var planned = query.getCrossPartitionBuilder().setTable(table);
+        plan.getPartitionsList().forEach(partition -> planned.addFirstSlots(partition.getFirstSlot()));
+        var nodes = now.nodes().stream().filter(node -> !node.lost()).map(NodeInfo::id).toList();
+        return live.ofNodes(nodes, query.build(), List.of(), call.deadlineNanos())
+                .thenApply(reports -> SplitAdvice.of(
+                        CrossPartitionReports.combined(table, reports.nodes().values()),
+                        now.partitionsOf(table).stream()
+                                .flatMap(partition -> reports.usage().of(partition).stream())
+                                .toList(),
+                        nodes.stream()
+                                .filter(node -> reports.node(node).filter(NodeReport::hasCrossPartition).isEmpty())
+                                .map(NodeId::value)
+                                .toList()));
     }
 
     private static SplitTableResponse plan(long epoch, List<PartitionInfo> partitions, SplitTableRequest request) {

@@ -29,6 +29,8 @@ import picocli.CommandLine.Option;
                     + "sent it to. Failures do not include requests that were rejected because of bad input. KEYS "
                     + "READ/S and OPS/S are the work of a node's own replicas, whichever node got the request. A "
                     + "lag is in log entries. A CPU of 100 %% is one busy core, and MEMORY is the resident set size.",
+            "For tables with several partitions, a further table covers the last 5 to 10 minutes: the share of requests "
+                    + "that crossed partitions, the coordinator's turns, and how often other requests waited for its locks.",
             "The last table has used/limit in MiB: for the heap after garbage collection (? in a node's first "
                     + "minute), and for each share of the heap.",
             "--table prints only one table, --node only one node."
@@ -91,7 +93,7 @@ final class InfoCommand extends AdminCliCommand {
                 .column("UP FOR", responded(node -> Durations.formatUptime(node.getUptimeMillis())))
                 .column("RELEASE", NodeStatus::getRelease)
                 .of(info.getNodesList());
-        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + "\n" + nodes
+        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + CrossPartitionReport.tables(info.getTablesList()) + "\n" + nodes
                 + heap(info.getNodesList());
     }
 

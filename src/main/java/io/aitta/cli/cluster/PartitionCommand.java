@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.common.PartitionId;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
@@ -74,7 +75,7 @@ final class PartitionCommand extends CommandGroup {
         }
 
         private String text(ListPartitionsResponse response) {
-            List<Partition> partitions = response.getPartitionsList();
+            List<Partition> partitions = TopologyReport.merged(response.getPartitionsList(), response.getCoordinatorsList());
             return live ? TopologyReport.livePartitions(partitions) : TopologyReport.partitions(partitions);
         }
     }
@@ -114,7 +115,9 @@ final class PartitionCommand extends CommandGroup {
                         + "acknowledged. If one of these nodes may come back with its disk, wait for it: a majority is "
                         + "enough, and EVENTUAL reads still work. Lost replicas that come back later are deleted.",
                 "The command shows the replicas and asks for two confirmations. 'aitta query --diff' shows "
-                        + "the recovery later. It is rejected with RECOVERY_NOT_NEEDED if there is a majority."
+                        + "the recovery later. It is rejected with RECOVERY_NOT_NEEDED if there is a majority.",
+                "A table's coordinator (partition 256) holds no keys. If all its nodes were removed with --force, it is "
+                        + "replaced with an empty one. Its last transactions may then be applied in only some partitions."
             },
             footer = {
                 "  aitta partition recover users 3 --unsafe",
@@ -144,7 +147,7 @@ final class PartitionCommand extends CommandGroup {
             }
             if (!accepted) {
                 io().err().print(PartitionCommand.text(describePartition(table, partition)));
-                String who = survivors.isEmpty() ? "the replica with the longest log" : String.join(" and ", survivors);
+                String who = survivors.isEmpty() ? defaultSurvivor() : String.join(" and ", survivors);
                 confirm(
                         name + " would continue with only " + who + ". Are the other replicas lost for good?",
                         "yes",
@@ -158,6 +161,10 @@ final class PartitionCommand extends CommandGroup {
                     .setAcceptLoss(true);
             return printChange(
                     "partition " + name + " continues with the survivors", admin().recoverPartition(request.build()));
+        }
+
+        private String defaultSurvivor() {
+            return "the replica with the longest log" + (partition == PartitionId.COORDINATOR ? ", or an empty one" : "");
         }
     }
 }

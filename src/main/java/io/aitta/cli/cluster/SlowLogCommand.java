@@ -22,11 +22,12 @@ import picocli.CommandLine.Option;
 @Command(
         name = "slow-log",
         description = {
-            "Prints the last slow requests, the newest first, and hot keys.",
+            "Prints the last slow requests, the newest first, hot keys, and what crosses partitions.",
             "The settings aitta.slow-log of a node say which requests count as slow, and how many it "
                     + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
                     + "(waiting for the binlog), JOURNAL (write and fsync), REPLICATION (until a majority has "
                     + "it) and APPLY (writing to the store). The rest is the time between nodes.",
+            "Requests that crossed partitions are shown with partition 256, the table's coordinator.",
             "--table prints only requests to one table, --node only those that one node received."
         },
         footer = {
@@ -51,7 +52,7 @@ final class SlowLogCommand extends AdminCliCommand {
                 .setLimit(limit);
         var slow = admin().getSlowLog(request.build());
         String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
-        print(slow, unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList())) + hotKeys(slow));
+        print(slow, unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList())) + hotKeys(slow) + CrossPartitionReport.causes(slow.getCrossPartitionMap()));
         if (!isJson() && slow.getSilentNodesCount() > 0) {
             warn("no response from " + String.join(", ", slow.getSilentNodesList()));
         }

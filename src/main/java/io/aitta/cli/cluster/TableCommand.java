@@ -1,5 +1,8 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.proto.v1.GetInfoResponse;
+import io.aitta.proto.v1.Table;
+import io.aitta.common.Feature;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
@@ -50,13 +53,13 @@ final class TableCommand extends CommandGroup {
             name = "create",
             description = {
                 "Creates a table.",
-                "The table is sharded: it starts as one partition, and splits as it grows. The keys of a transaction "
-                        + "must have one slot, so give them the same {hash tag}.",
+                "The table starts as one partition, and splits as it grows. A transaction may have any keys, and is "
+                        + "fastest if they are in one partition, as keys with the same {hash tag} are.",
                 "Returns when all partitions accept writes, or with a warning if some do not yet."
             },
             footer = {
                 "  aitta table create users",
-                "  aitta table create config --single-partition",
+                "  aitta table create jobs --manual-splits",
                 "  aitta table create events --partitions 64 --replicas 3 --default-ttl 30d",
                 "  aitta table create cache --default-consistency eventual --max-value-size 64KiB"
             })
@@ -70,13 +73,13 @@ final class TableCommand extends CommandGroup {
         @Option(names = "--partitions", paramLabel = "N", description = "Split in advance: 1 to 256 (default: 1).")
         private @Nullable Integer partitions;
 
-        @Option(names = "--single-partition", description = "Never split, and allow transactions on any keys.")
-        private boolean singlePartition;
+        @Option(names = {"--manual-splits", "--single-partition"}, description = "Split only on 'aitta table split', and look like a single Redis server, as the table default does.")
+        private boolean manualSplits;
 
         @Option(
                 names = "--ordered-index",
-                description = "With --single-partition: make ordered scans fast, by storing keys and small strings "
-                        + "a second time, in key order. It cannot be added later.")
+                description = "With --manual-splits: make ordered scans fast, by storing keys and small strings "
+                        + "a second time, in key order. It cannot be added later, and a split drops it.")
         private boolean orderedIndex;
 
         @Option(
@@ -92,7 +95,7 @@ final class TableCommand extends CommandGroup {
         @Override
         public Integer call() {
             var request = createRequest(name, partitions, replicas)
-                    .setSinglePartition(singlePartition)
+                    .setSinglePartition(manualSplits)
                     .setOptions(options.options());
             if (orderedIndex) {
                 request.getOptionsBuilder().setOrderedIndex(true);
@@ -137,7 +140,7 @@ final class TableCommand extends CommandGroup {
             },
             footer = {
                 "  aitta table alter events --default-ttl 7d",
-                "  aitta table alter default --sharded",
+                "  aitta table alter events --manual-splits",
                 "  aitta table alter events --default-ttl never --default-consistency session"
             })
     @JsonResponse(AlterTableResponse.class)
@@ -146,35 +149,59 @@ final class TableCommand extends CommandGroup {
         private TableOptionsMixin options;
 
         @Option(
-                names = "--sharded",
-                description = "Let a single-partition table split from now on. The keys of an atomic request must then "
-                        + "have one slot, and the first split drops an ordered index. This cannot be undone.")
-        private boolean sharded;
+                names = {"--auto-splits", "--sharded"},
+                description = "Let the table split by itself. In the Redis mode auto, it becomes a Redis Cluster. The "
+                        + "first split drops an ordered index.")
+        private boolean autoSplits;
 
-        @Option(names = "--yes", description = "With --sharded: do not ask, even if recent requests would now fail.")
+        @Option(
+                names = "--manual-splits",
+                description = "Split only on 'aitta table split'. A table that was a Redis Cluster stays one, unless "
+                        + "--redis-mode is given.")
+        private boolean manualSplits;
+
+        @Option(names = "--yes", description = "With --auto-splits: do not ask, even if clients may be affected.")
         private boolean yes;
 
         @Override
         int execute() {
-            if (!options.isGiven() && !sharded) {
-                throw CommandException.badInput(
-                        "nothing to change; give --sharded, --default-ttl, --default-consistency, --max-value-size or"
-                                + " --redis-mode");
+            if (!options.isGiven() && !autoSplits && !manualSplits) {
+                throw CommandException.badInput("nothing to change; give --auto-splits, --manual-splits, --default-ttl,"
+                        + " --default-consistency, --max-value-size or --redis-mode");
             }
-            if (sharded && !describeTable(table).getTable().getSharded()) {
-                confirmSharding();
+            if (autoSplits && manualSplits) {
+                throw CommandException.badInput("give either --auto-splits or --manual-splits");
             }
             var request = AlterTableRequest.newBuilder()
                     .setName(table)
-                    .setSharded(sharded)
+                    .setSharded(autoSplits)
+                    .setManualSplits(manualSplits)
                     .setOptions(options.options());
+            if (autoSplits) {
+                confirmAutoSplits(describeTable(table).getTable(), request.getOptions());
+            }
             var response = admin().alterTable(request.build());
             return printResult("table " + table + " altered, epoch " + response.getEpoch(), response);
         }
 
-        private void confirmSharding() {
+        private void confirmAutoSplits(Table before, TableOptions changed) {
+            if (before.getSharded()) {
+                return;
+            }
             var info =
                     admin().getInfo(GetInfoRequest.newBuilder().setTable(table).build());
+            RedisMode mode = (changed.hasRedisMode() ? changed : before.getOptions()).getRedisMode();
+            if (!Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(info.getClusterVersion())) {
+                confirmSlotRule(info);
+            } else if (!yes && mode != RedisMode.REDIS_MODE_CLUSTER && mode != RedisMode.REDIS_MODE_STANDALONE) {
+                warn("table " + table + " would become a Redis Cluster. 'aitta table split' adds partitions without"
+                        + " changing what clients see");
+                confirm("Redis clients that use Sentinel may stop working.", table, "--yes");
+            }
+        }
+
+        /** Until the upgrade from release 0.2.0 is finalized, a sharded table is atomic only for keys of one slot. */
+        private void confirmSlotRule(GetInfoResponse info) {
             long requests = info.getTablesList().stream()
                     .mapToLong(TableStatus::getCrossSlotRequests)
                     .sum();
@@ -185,7 +212,7 @@ final class TableCommand extends CommandGroup {
             warn("table " + table + " served " + requests + " cross-slot atomic requests in the last hour"
                     + (silent.isEmpty() ? "" : "; no response from " + String.join(", ", silent)));
             if (!yes && (requests > 0 || !silent.isEmpty())) {
-                confirm("A sharded table rejects such requests, and cannot be converted back.", table, "--yes");
+                confirm("The table would reject such requests until the upgrade is finalized.", table, "--yes");
             }
         }
     }
@@ -194,7 +221,7 @@ final class TableCommand extends CommandGroup {
             name = "list",
             description = {
                 "Lists all tables.",
-                "KIND is sharded or single (one partition). TTL and READS are the defaults of requests. "
+                "SPLITS is auto (as the table grows) or manual. TTL and READS are the defaults of requests. "
                         + "CREATED is the epoch that created the table, LEARNERS the number of asynchronous replicas "
                         + "in each zone, and SHORT the number of partitions with too few replicas."
             },
@@ -225,7 +252,7 @@ final class TableCommand extends CommandGroup {
             return print(
                     describeTable(table),
                     response -> TopologyReport.tables(List.of(response.getTable())) + "\n"
-                            + TopologyReport.partitions(response.getPartitionsList()));
+                            + TopologyReport.partitions(TopologyReport.merged(response.getPartitionsList(), TopologyReport.coordinators(List.of(response.getTable())))));
         }
     }
 
@@ -288,7 +315,7 @@ final class TableCommand extends CommandGroup {
                 names = "--redis-mode",
                 paramLabel = "MODE",
                 completionCandidates = Modes.class,
-                description = "What Redis clients see: auto (a cluster only if the table is sharded), cluster, or"
+                description = "What Redis clients see: auto (a cluster only if the table splits by itself), cluster, or"
                         + " standalone (every node is a master, for a load balancer).")
         private @Nullable String redisMode;
 

@@ -19,14 +19,16 @@ import picocli.CommandLine.Option;
 @Command(
         name = "split",
         description = {
-            "Splits a sharded table now, instead of waiting until it grows.",
+            "Splits a table into more partitions, while its clients keep running.",
             "The widest partitions are halved in the background, so a power of two gives equal partitions. A split "
                     + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Partitions are "
-                    + "never merged."
+                    + "never merged.",
+            "Transactions keep working on any keys, but are slower if their keys are in several partitions. So try "
+                    + "--dry-run first, under the usual load."
         },
         footer = {
-            "  aitta table split orders --partitions 8 --dry-run",
-            "  aitta table split orders --partitions 8 --wait",
+            "  aitta table split default --partitions 8 --dry-run",
+            "  aitta table split default --partitions 8 --wait",
             "  aitta table split orders --cancel"
         })
 @JsonResponse(SplitTableResponse.class)
@@ -39,7 +41,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
     @Option(names = "--cancel", description = "Cancel the requested splits that have not begun.")
     private boolean cancel;
 
-    @Option(names = "--dry-run", description = "Only print the slot ranges that would result.")
+    @Option(names = "--dry-run", description = "Only print the slot ranges that would result, which recent requests would cross partitions, and whether the split would help.")
     private boolean dryRun;
 
     @Mixin
@@ -62,7 +64,8 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
         }
         var plan = admin().splitTable(request.build());
         if (dryRun) {
-            return printResult(ranges(plan) + plan.getPartitionsCount() + " partitions; nothing was done", plan);
+            String estimate = plan.hasEstimate() ? CrossPartitionReport.estimate(plan.getEstimate()) : "";
+            return printResult(ranges(plan) + estimate + plan.getPartitionsCount() + " partitions; nothing was done", plan);
         }
         String result = cancel ? "has no more splits requested" : "will have " + partitions + " partitions";
         if (wait) {
@@ -93,6 +96,8 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
                 .count();
         String state = ready + " of " + wanted + " partitions";
         progress().show(ProgressDisplay.bar(100 * ready / wanted, BAR_WIDTH) + " " + state + "\n");
-        return ready == wanted ? Status.done(ready) : Status.pending(state);
+        boolean isCoordinatorReady =
+                !now.getTable().hasCoordinator() || now.getTable().getCoordinator().getTerm() > 0;
+        return ready == wanted && isCoordinatorReady ? Status.done(ready) : Status.pending(state);
     }
 }

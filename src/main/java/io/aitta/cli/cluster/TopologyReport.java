@@ -1,5 +1,8 @@
 package io.aitta.cli.cluster;
 
+import java.util.Comparator;
+import java.util.stream.Stream;
+import io.aitta.common.PartitionId;
 import static io.aitta.cli.text.Text.orDash;
 
 import io.aitta.cli.text.ByteSizes;
@@ -82,7 +85,7 @@ final class TopologyReport {
     static String tables(List<Table> tables) {
         return new TextTable<Table>()
                         .column("TABLE", Table::getName)
-                        .column("KIND", table -> table.getSharded() ? "sharded" : "single")
+                        .column("SPLITS", table -> table.getSharded() ? "auto" : "manual")
                         .column("PARTITIONS", Table::getPartitions)
                         .column("REPLICAS", Table::getReplicas)
                         .column("TTL", table -> timeToLive(table.getOptions()))
@@ -151,10 +154,24 @@ final class TopologyReport {
                 + orDash(topology.getOrchestratorNode()) + ", " + up + " of " + topology.getNodesCount() + " nodes up"
                 + (topology.getBalancingPaused() ? ", balancing paused" : "") + "\n\n"
                 + nodes(topology.getNodesList()) + "\n" + tables(topology.getTablesList()) + "\n"
-                + partitions(topology.getPartitionsList());
+                + partitions(merged(topology.getPartitionsList(), coordinators(topology.getTablesList())));
+    }
+
+    static List<Partition> coordinators(List<Table> tables) {
+        return tables.stream().filter(Table::hasCoordinator).map(Table::getCoordinator).toList();
+    }
+
+    /** Lists each table's coordinator after its partitions. */
+    static List<Partition> merged(List<Partition> partitions, List<Partition> coordinators) {
+        return Stream.concat(partitions.stream(), coordinators.stream())
+                .sorted(Comparator.comparing(Partition::getTable))
+                .toList();
     }
 
     private static String slots(Partition partition) {
+        if (partition.getPartition() == PartitionId.COORDINATOR) {
+            return "coordinator";
+        }
         boolean isSplitting = partition.hasParent() && partition.getTerm() == 0;
         return partition.getFirstSlot() + "-" + partition.getLastSlot()
                 + (isSplitting ? " splitting from " + partition.getParent() : "");

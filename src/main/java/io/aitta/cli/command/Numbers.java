@@ -1,5 +1,6 @@
 package io.aitta.cli.command;
 
+import io.aitta.common.PartitionId;
 import io.aitta.common.KeyHash;
 import org.jspecify.annotations.Nullable;
 
@@ -35,7 +36,7 @@ public final class Numbers {
      * @throws CommandException if no table can have such a partition
      */
     public static int partition(int number) {
-        checkWithin("PARTITION", number, 0, MAX_PARTITIONS - 1);
+        checkWithin("PARTITION", number, 0, PartitionId.COORDINATOR);
         return number;
     }
 }

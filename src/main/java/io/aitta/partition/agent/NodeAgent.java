@@ -187,6 +187,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
+        node.metrics().crossPartition().tick(now, table -> node.topology().get().table(table).isPresent());
         if (load.isKnown()) {
             history.sample(now, () -> NodeSample.newBuilder()
                     .setTraffic(traffic.total())
@@ -278,6 +279,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         putReplicas(report, query);
         if (query.getUsage()) {
             report.setUsage(usage.usage());
+        }
+        if (query.hasCrossPartition()) {
+            var reports = new CrossPartitionReports(node.metrics().crossPartition(), node.topology().get());
+            report.setCrossPartition(reports.report(query.getCrossPartition()));
         }
         if (query.getHistory()) {
             report.addAllHistory(history.samples(System.nanoTime()));

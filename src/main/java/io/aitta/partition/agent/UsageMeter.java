@@ -34,7 +34,7 @@ public final class UsageMeter {
 
     // A report must fit into one message, so it lists only this many of the largest replicas and primaries.
     private static final int MAX_REPLICAS = 10_000;
-    private static final int MAX_PRIMARIES = 2_000;
+    static final int MAX_PRIMARIES = 2_000;
 
     private static final long NEGLIGIBLE_BYTES = 64 << 10;
 
@@ -91,6 +91,8 @@ public final class UsageMeter {
                 .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_REPLICAS)
                 .forEach(size -> report.putReplicaBytes(size.getKey().toString(), size.getValue()));
+        Optional.ofNullable(node.topology().get())
+                .ifPresent(topology -> new CrossPartitionReports(node.metrics().crossPartition(), topology).addTo(report));
         long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
         double busyThreads = node.replicas().all().stream()
                 .mapToDouble(replica -> replica.load().busy())
@@ -121,7 +123,8 @@ public final class UsageMeter {
                 .setBytes(bytes)
                 .setLargestBucketBytes(needsBuckets ? node.store().largestBucketBytes(replica.id()) : 0)
                 .setBusy(replica.load().busy());
-        replica.load().hotSlot().ifPresent(hot -> usage.getHotBuilder()
+        // The load of a coordinator does not depend on where its keys are.
+        replica.load().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
                 .setSlot(hot.slot())
                 .setKey(hot.key())
                 .setPercent(hot.percent()));
@@ -141,6 +144,8 @@ public final class UsageMeter {
         var sizes = new HashMap<PartitionId, Long>();
         var partitions = new HashMap<PartitionId, PartitionUsage>();
         var withIdleCore = new HashSet<NodeId>();
+        var requests = new HashMap<String, Long>();
+        var straddling = new HashMap<PartitionId, Long>();
         Maps.filterValues(reports, NodeReport::hasUsage).forEach((node, report) -> {
             UsageReport usage = report.getUsage();
             available.put(node, DiskCapacity.available(usage.getBytesAboveReserve(), usage.getStoredBytes()));
@@ -149,11 +154,16 @@ public final class UsageMeter {
                 var id = PartitionId.parse(name);
                 partitions.put(id, of(id, primary));
             });
+            usage.getTableRequestsMap().forEach((table, count) -> requests.merge(table, count, Long::sum));
+            usage.getStraddlingRequestsMap()
+                    .forEach((id, count) -> straddling.merge(PartitionId.parse(id), count, Long::sum));
             if (usage.getIdleCore()) {
                 withIdleCore.add(node);
             }
         });
-        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore);
+        var shares = Maps.transformEntries(
+                straddling, (id, count) -> (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L)));
+        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore, shares);
     }
 
     private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {

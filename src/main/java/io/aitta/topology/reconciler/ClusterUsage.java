@@ -1,5 +1,7 @@
 package io.aitta.topology.reconciler;
 
+import io.aitta.topology.Halving;
+import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.PartitionInfo;
@@ -13,13 +15,29 @@ import java.util.Set;
  * missing. Immutable.
  *
  * @param withIdleCore the nodes with enough idle CPU to run another busy partition
+ * @param straddling by partition, the fraction of its table's requests that has keys in both of its halves and nowhere
+ *     else. These requests would cross partitions after its split. Partitions without such requests are missing
  */
-public record ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore) {
+public record ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore, Map<PartitionId, Double> straddling) {
     public static final ClusterUsage UNKNOWN = new ClusterUsage(DiskCapacity.UNLIMITED, Map.of(), Set.of());
 
     public ClusterUsage {
         partitions = Map.copyOf(partitions);
         withIdleCore = Set.copyOf(withIdleCore);
+        straddling = Map.copyOf(straddling);
+    }
+
+    public ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore) {
+        this(disks, partitions, withIdleCore, Map.of());
+    }
+
+    /**
+     * The fraction of a partition's requests, 0 to 1, that would cross partitions after its split. The partition is
+     * assumed to get requests in proportion to its slots, so the result is too high for an unusually busy partition.
+     */
+    public double crossingIfSplit(PartitionUsage partition) {
+        double ofTable = straddling.getOrDefault(partition.partition(), 0.0);
+        return Math.min(1, ofTable * KeyHash.BUCKETS / Halving.buckets(partition.slots()));
     }
 
     /** The size and load of a partition; empty if it has not been measured since its last split. */
@@ -29,6 +47,6 @@ public record ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> 
     }
 
     public ClusterUsage withDisks(DiskCapacity others) {
-        return new ClusterUsage(others, partitions, withIdleCore);
+        return new ClusterUsage(others, partitions, withIdleCore, straddling);
     }
 }

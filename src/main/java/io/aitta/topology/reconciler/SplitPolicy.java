@@ -138,14 +138,15 @@ public final class SplitPolicy {
 
     /**
      * Records since when each partition has been overloaded, without interruption, in a way that a split would relieve:
-     * it is too busy, has no hot slot, and some node has an idle core.
+     * it is too busy, has no hot slot, few of its requests would cross partitions, and some node has an idle core.
      */
     private void trackLoad(ClusterUsage usage, List<NodeId> nodes, long nowNanos) {
         boolean hasIdleCore = nodes.stream().anyMatch(usage.withIdleCore()::contains);
         busySince = usage.partitions().values().stream()
                 .filter(one -> hasIdleCore
                         && one.busy() >= settings.maxBusy()
-                        && one.hot().isEmpty())
+                        && one.hot().isEmpty()
+                        && usage.crossingIfSplit(one) <= SplitAdvice.MAX_HARMLESS_SHARE)
                 .map(one -> new Owner(one.partition(), one.slots()))
                 .collect(Collectors.toMap(owner -> owner, owner -> busySince.getOrDefault(owner, nowNanos)));
     }
@@ -153,8 +154,10 @@ public final class SplitPolicy {
     /**
      * A warning for operators about a partition that is too busy or too large, and that no automatic split will help;
      * empty if all is well.
+     *
+     * @param crossingIfSplit see {@link ClusterUsage#crossingIfSplit}
      */
-    public static Optional<String> advice(Settings settings, TableInfo table, PartitionUsage usage) {
+    public static Optional<String> advice(Settings settings, TableInfo table, PartitionUsage usage, double crossingIfSplit) {
         if (usage.partition().isCoordinator()) {
             return usage.busy() < settings.maxBusy()
                     ? Optional.empty()
@@ -175,6 +178,11 @@ public final class SplitPolicy {
                     : Optional.of("is " + Math.round(100 * usage.busy()) + " % busy, and the table splits only on"
                             + " command. To see whether a split would help: aitta table split " + table.name()
                             + " --partitions " + Math.min(KeyHash.BUCKETS, 2 * table.partitions()) + " --dry-run");
+        }
+        if (usage.busy() >= settings.maxBusy() && crossingIfSplit > SplitAdvice.MAX_HARMLESS_SHARE) {
+            return Optional.of("is " + Math.round(100 * usage.busy()) + " % busy, but is not split for its load, because "
+                    + Math.round(100 * crossingIfSplit) + " % of its requests would then cross partitions. To see which:"
+                    + " aitta table split " + table.name() + " --partitions " + Math.min(KeyHash.BUCKETS, 2 * table.partitions()) + " --dry-run");
         }
         return usage.largestBucketBytes() > settings.maxBytes()
                 ? Optional.of("has " + (usage.bytes() >> 20) + " MiB, of which no split can divide "

@@ -83,7 +83,7 @@ final class Descriptions {
     }
 
     static String of(PartitionId partition) {
-        return partition.table() + "/" + (partition.isCoordinator() ? "coordinator" : partition.partition());
+        return partition.table() + "/" + partition.partition();
     }
 
     static String count(int count, String thing) {

@@ -142,11 +142,16 @@ final class TableRules {
     private static TopologyBuilder alter(Topology topology, AlterTableRequest alter) {
         Validation.checkOrdinaryTableName(alter.getName());
         Validation.rejectField(
-                alter.getOptions().equals(TableOptions.getDefaultInstance()) && !alter.getSharded(),
+                alter.getOptions().equals(TableOptions.getDefaultInstance()) && !alter.getSharded() && !alter.getManualSplits(),
                 ErrorReason.BAD_OPTION,
                 "options",
-                "nothing to alter; give sharded, default_time_to_live_millis, default_read_consistency, redis_mode or"
-                        + " max_value_bytes");
+                "nothing to alter; give sharded, manual_splits, default_time_to_live_millis, default_read_consistency,"
+                        + " redis_mode or max_value_bytes");
+        if (alter.getManualSplits()) {
+            Validation.rejectField(
+                    alter.getSharded(), ErrorReason.BAD_OPTION, "manual_splits", "it is the opposite of sharded");
+            Validation.requireFeature(topology, Feature.CROSS_PARTITION_TRANSACTIONS, "manual_splits");
+        }
         Validation.rejectField(
                 alter.getOptions().hasOrderedIndex(),
                 ErrorReason.BAD_OPTION,
@@ -161,6 +166,16 @@ final class TableRules {
         }
         if (alter.getSharded() && !table.isSharded()) {
             next.put(altered.withSharded(true)).describe("table '%s' became sharded", table.name());
+        }
+        if (alter.getManualSplits() && table.isSharded()) {
+            // A table that is no longer sharded would stop being a Redis Cluster under its clients.
+            var mode = altered.message().getOptions().getRedisMode();
+            if (!alter.getOptions().hasRedisMode() && mode != RedisMode.REDIS_MODE_STANDALONE) {
+                altered = altered.withOptions(TableOptions.newBuilder()
+                        .setRedisMode(RedisMode.REDIS_MODE_CLUSTER)
+                        .build());
+            }
+            next.put(altered.withSharded(false)).describe("table '%s' splits only on command", table.name());
         }
         return next;
     }

@@ -95,14 +95,14 @@ class SplitPolicyTest {
     void aTableThatSplitsOnCommandIsReportedForItsLoadButNotForItsSize() {
         var table = cluster.topology.table("default").orElseThrow();
         var large = new PartitionUsage(table.partition(0), SlotRange.ALL, 1024 * GIB, 4 * GIB, 0, Optional.empty());
-        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, large)).isEmpty();
-        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), large)
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, large, 0)).isEmpty();
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), large, 0)
                         .orElseThrow())
                 .contains("no split can divide 4096 MiB");
         var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, 2 * GIB, MIB, 0.95, Optional.empty());
-        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy).orElseThrow())
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy, 0).orElseThrow())
                 .contains("95 % busy", "split default --partitions 2 --dry-run");
-        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), busy))
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table.withSharded(true), busy, 0))
                 .isEmpty();
     }
 

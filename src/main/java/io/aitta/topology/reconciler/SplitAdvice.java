@@ -1,0 +1,90 @@
+package io.aitta.topology.reconciler;
+
+import io.aitta.proto.v1.CrossPartitionTraffic;
+import io.aitta.proto.v1.SplitEstimate;
+import io.aitta.proto.v1.SplitVerdict;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * Judges whether a split would help a table, by the share of its requests that would then cross partitions. One
+ * coordinator runs all of those, and each is assumed to cost about four times as much as within a partition. So with a
+ * share of 25 %, the coordinator is about as busy as the whole table was in one partition.
+ */
+public final class SplitAdvice {
+    /** Up to this share, the table can reach more than twice its rate before the coordinator is the limit. */
+    static final double MAX_HARMLESS_SHARE = 0.10;
+
+    private static final double BREAK_EVEN_SHARE = 0.25;
+
+    /** Fewer requests than this say little about an application. */
+    private static final int MIN_REQUESTS = 100;
+
+    private SplitAdvice() {}
+
+    /**
+     * @param traffic the table's recent requests, with those that would cross partitions after the split
+     * @param partitions the measurements of the table's partitions
+     * @param unreported the nodes whose requests are missing from {@code traffic}
+     */
+    public static SplitEstimate of(
+            CrossPartitionTraffic traffic, List<PartitionUsage> partitions, List<String> unreported) {
+        var estimate = SplitEstimate.newBuilder().setTraffic(traffic);
+        if (!unreported.isEmpty()) {
+            return unknown(
+                    estimate,
+                    "The requests through " + String.join(", ", unreported)
+                            + " are not known. Repeat the dry run when all nodes are up and upgraded.");
+        }
+        if (traffic.getRequests() < MIN_REQUESTS) {
+            return unknown(
+                    estimate,
+                    "The table has had too few requests in the last minutes to tell whether a split would help."
+                            + " Repeat the dry run under the application's usual load.");
+        }
+        judge(estimate, (double) traffic.getCrossing() / traffic.getRequests(), partitions);
+        if (traffic.getScripts() > 0) {
+            estimate.addExplanation(percent((double) traffic.getScripts() / traffic.getRequests())
+                    + " of the requests run scripts. The estimate sees only their declared keys: a script that uses"
+                    + " other keys too may cross partitions although it is not counted.");
+        }
+        return estimate.build();
+    }
+
+    private static void judge(SplitEstimate.Builder estimate, double share, List<PartitionUsage> partitions) {
+        var hot = partitions.stream().flatMap(usage -> usage.hot().stream()).findFirst();
+        if (share > BREAK_EVEN_SHARE) {
+            estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HURTS)
+                    .addExplanation("The split would probably lower the throughput, because one coordinator runs all"
+                            + " requests that cross partitions. Give their keys a common {tag}, or move them to a table"
+                            + " that stays in one partition. Otherwise split only if the data needs more disks.");
+        } else if (share > MAX_HARMLESS_SHARE) {
+            estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE)
+                    .addExplanation("The split would spread the data, but add little throughput, because one"
+                            + " coordinator runs all requests that cross partitions.");
+        } else if (hot.isPresent()) {
+            estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE)
+                    .addExplanation("The split would spread the data, but add little throughput, because slot "
+                            + hot.get().slot() + " gets " + hot.get().percent()
+                            + " % of its partition's writes. 'aitta slow-log' shows the hot key.");
+        } else {
+            estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS)
+                    .addExplanation("The split would spread the data and the load over the nodes.");
+            partitions.stream()
+                    .mapToDouble(PartitionUsage::busy)
+                    .max()
+                    .ifPresent(busy -> estimate.addExplanation("The busiest partition is " + percent(busy)
+                            + " busy now. A table that is neither busy nor large is faster without a split."));
+        }
+    }
+
+    private static SplitEstimate unknown(SplitEstimate.Builder estimate, String explanation) {
+        return estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_UNKNOWN)
+                .addExplanation(explanation)
+                .build();
+    }
+
+    private static String percent(double share) {
+        return String.format(Locale.ROOT, "%.1f %%", 100 * share);
+    }
+}

@@ -1,17 +1,17 @@
 package io.aitta.api;
 
-import io.aitta.proto.record.v1.RedisRequest;
-import io.aitta.common.SlotRange;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.SlowLog;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.RedisRequest;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
@@ -99,11 +99,16 @@ public final class RequestContext {
         key = ofKey;
     }
 
-    /** Stores what decides whether an atomic request crosses partitions: the slots of its keys, and its script. */
-    public void setKeys(@Nullable SlotRange ofKeys, @Nullable RedisRequest redis) {
+    /** Stores the smallest range with the slots of all declared keys of an atomic request. */
+    public void setSlots(@Nullable SlotRange ofKeys) {
         slots = ofKeys;
-        for (int i = 0; redis != null && script == null && i < redis.getCommandsCount(); i++) {
-            script = redis.getCommands(i).hasScript() ? redis.getCommands(i).getScript().getSha() : null;
+    }
+
+    public void setScriptOf(RedisRequest redis) {
+        for (int i = 0; script == null && i < redis.getCommandsCount(); i++) {
+            script = redis.getCommands(i).hasScript()
+                    ? redis.getCommands(i).getScript().getSha()
+                    : null;
         }
     }
 

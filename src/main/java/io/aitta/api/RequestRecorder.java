@@ -1,7 +1,7 @@
 package io.aitta.api;
 
-import io.aitta.metrics.CrossPartitionMeter;
 import com.google.protobuf.Descriptors.MethodDescriptor;
+import io.aitta.metrics.CrossPartitionMeter;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Outcome;
 import io.aitta.metrics.RequestMetrics;

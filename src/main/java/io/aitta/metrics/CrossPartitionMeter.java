@@ -56,7 +56,9 @@ public final class CrossPartitionMeter {
         }
 
         synchronized void sample(String operation, @Nullable String script, SlotRange slots) {
-            long position = sampled < MAX_SAMPLES ? sampled : ThreadLocalRandom.current().nextLong(sampled + 1);
+            long position = sampled < MAX_SAMPLES
+                    ? sampled
+                    : ThreadLocalRandom.current().nextLong(sampled + 1);
             sampled++;
             if (position == samples.size() && position < MAX_SAMPLES) {
                 samples.add(new Sample(nameOf(operation, script), slots));

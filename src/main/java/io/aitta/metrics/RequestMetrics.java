@@ -1,7 +1,5 @@
 package io.aitta.metrics;
 
-import org.jspecify.annotations.Nullable;
-import java.util.Optional;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
@@ -162,7 +160,7 @@ public final class RequestMetrics {
 
         /** Counts a request that the table's coordinator has run. It is also counted by {@link #ended}. */
         public void crossedPartitions(String table) {
-            metersOf(table).crossing().increment();
+            metersOf(table).crossing.increment();
         }
 
         private TableMeters metersOf(String table) {
@@ -178,11 +176,16 @@ public final class RequestMetrics {
         private final String operation;
         private final String table;
         private final Map<Outcome, Timer> timers = new ConcurrentHashMap<>();
-        private volatile @Nullable Counter crossing;
+        final Counter crossing;
 
         TableMeters(String operation, String table) {
             this.operation = operation;
             this.table = table;
+            crossing = Counter.builder("aitta.cross.partition.requests")
+                    .description("Requests that a table's coordinator has run")
+                    .tag("operation", operation)
+                    .tag("table", table)
+                    .register(registry);
         }
 
         Timer timer(Outcome outcome) {
@@ -197,19 +200,6 @@ public final class RequestMetrics {
                             .tag("outcome", is.label())
                             .serviceLevelObjectives(Latency.bounds())
                             .register(registry));
-        }
-
-        Counter crossing() {
-            var counter = crossing;
-            if (counter == null) {
-                counter = Counter.builder("aitta.cross.partition.requests")
-                        .description("Requests that a table's coordinator has run")
-                        .tag("operation", operation)
-                        .tag("table", table)
-                        .register(registry);
-                crossing = counter;
-            }
-            return counter;
         }
 
         /**
@@ -232,7 +222,7 @@ public final class RequestMetrics {
         void remove() {
             timers.values().forEach(registry::remove);
             timers.clear();
-            Optional.ofNullable(crossing).ifPresent(registry::remove);
+            registry.remove(crossing);
         }
     }
 }

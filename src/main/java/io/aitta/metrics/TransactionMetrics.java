@@ -24,7 +24,8 @@ public final class TransactionMetrics {
                 .serviceLevelObjectives(1, 4, 16, 64, 256, 1024)
                 .register(registry);
         roundTrips = Counter.builder("aitta.turn.round.trips")
-                .description("Times that a turn has waited for partitions: once, and again for undeclared keys and rows")
+                .description(
+                        "Times that a turn has waited for partitions: once, and again for undeclared keys and rows")
                 .register(registry);
         lockWaits = Counter.builder("aitta.lock.waits")
                 .description("Times that a replica of this node has set a request aside because its key was locked")

@@ -90,6 +90,14 @@ final class SampledMeters {
                 .register(registry);
         ofStore();
         ofColdReads();
+        gauge(
+                "aitta.lock.age.seconds",
+                "The longest time for which a primary on this node has held the locks of one turn",
+                sample -> sample.sources.replicas.all().stream()
+                                .mapToLong(replica -> replica.gauges().lockedMillis())
+                                .max()
+                                .orElse(0)
+                        / 1e3);
         gauge("aitta.journal.size.bytes", "Size of the journal on disk", sample -> sample.journalBytes);
         gauge(
                 "aitta.disk.size.bytes",

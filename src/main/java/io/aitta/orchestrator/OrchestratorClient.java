@@ -231,7 +231,7 @@ public final class OrchestratorClient {
         }
         return isGone(command, created, topology)
                 ? Math.max(1, create.getPartitions())
-                : (int) topology.partitionsOf(create.getName()).stream()
+                : (int) topology.groupsOf(create.getName()).stream()
                         .filter(partition -> partition.primary().isEmpty())
                         .count();
     }

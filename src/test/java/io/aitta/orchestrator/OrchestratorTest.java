@@ -114,7 +114,9 @@ class OrchestratorTest {
         nextWelcomeOf(cluster);
         assertThat(awaitEpoch(2).node(new NodeId("n2"))).isPresent();
         assertThat(created(orchestrator, "wide", 2, OptionalInt.empty())).isEqualTo(new Done(3, 0));
-        assertThat(current().partitionsOn(new NodeId("n2"))).hasSize(2);
+        assertThat(current().partitionsOn(new NodeId("n2")))
+                .as("with the coordinator")
+                .hasSize(3);
     }
 
     @Test

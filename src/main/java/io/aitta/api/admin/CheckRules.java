@@ -588,7 +588,10 @@ final class CheckRules {
                                     + partition.getTable() + " " + PartitionId.COORDINATOR + " --unsafe"
                             : "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
         } else if (isCoordinator(partition)) {
-            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: requests that cross partitions fail, and locked keys stay locked");
+            about(
+                    CHECK_VERDICT_CRITICAL,
+                    partition,
+                    "has no primary: requests that cross partitions fail, and locked keys stay locked");
         } else if (partition.hasParent() && partition.getTerm() == 0) {
             // A partition that is being split off has no primary until the store has flushed, which can take longer
             // than the pause before the second check. If its nodes are down, its parent has a critical finding.
@@ -617,7 +620,11 @@ final class CheckRules {
                     .or(() -> cluster.reports()
                             .usage()
                             .of(partition)
-                            .flatMap(usage -> SplitPolicy.advice(cluster.splits(), table, usage, cluster.reports().usage().crossingIfSplit(usage))))
+                            .flatMap(usage -> SplitPolicy.advice(
+                                    cluster.splits(),
+                                    table,
+                                    usage,
+                                    cluster.reports().usage().crossingIfSplit(usage))))
                     .ifPresent(
                             what -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, name(partition.message()) + " " + what)
                                     .setTable(table.name())
@@ -780,7 +787,8 @@ final class CheckRules {
     }
 
     private static String name(Partition partition) {
-        return partition.getTable() + "/" + partition.getPartition() + (isCoordinator(partition) ? " (coordinator)" : "");
+        return partition.getTable() + "/" + partition.getPartition()
+                + (isCoordinator(partition) ? " (coordinator)" : "");
     }
 
     private static boolean isCoordinator(Partition partition) {

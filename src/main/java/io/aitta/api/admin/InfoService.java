@@ -1,7 +1,5 @@
 package io.aitta.api.admin;
 
-import io.aitta.proto.record.v1.CrossPartitionQuery;
-import io.aitta.partition.agent.CrossPartitionReports;
 import com.google.common.collect.Maps;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -11,6 +9,8 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.partition.agent.CrossPartitionReports;
+import io.aitta.proto.record.v1.CrossPartitionQuery;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
@@ -80,7 +80,8 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .forEach(table -> {
                         var status = response.addTablesBuilder().mergeFrom(report.table(table));
                         if (table.hasCoordinator()) {
-                            status.setCrossPartition(CrossPartitionReports.combined(table.getName(), reported.values()));
+                            status.setCrossPartition(
+                                    CrossPartitionReports.combined(table.getName(), reported.values()));
                         }
                     });
             nodes.forEach(node -> response.addNodes(report.node(node)));
@@ -145,7 +146,8 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                             request.getTable().isEmpty() || request.getTable().equals(id.table()))
                     .ifPresent(hot -> response.addHotKeys(encoded(id, hot))));
             for (var table : view.current().tables()) {
-                var traffic = CrossPartitionReports.combined(table.name(), reports.nodes().values());
+                var traffic = CrossPartitionReports.combined(
+                        table.name(), reports.nodes().values());
                 if (traffic.getCrossing() > 0) {
                     response.putCrossPartition(table.name(), traffic);
                 }

@@ -22,8 +22,8 @@ record LockChecks(Topology topology, LiveStateCollector.Reports reports) {
 
     List<CheckFinding.Builder> findings() {
         var findings = new ArrayList<CheckFinding.Builder>();
-        new TreeMap<>(reports.nodes()).forEach((node, report) -> new TreeMap<>(report.getLockedMillisMap())
-                .forEach((name, millis) -> {
+        new TreeMap<>(reports.nodes())
+                .forEach((node, report) -> new TreeMap<>(report.getLockedMillisMap()).forEach((name, millis) -> {
                     var id = PartitionId.parse(name);
                     topology.partition(id.coordinator())
                             .filter(coordinator -> millis >= MAX_LOCKED_MILLIS)

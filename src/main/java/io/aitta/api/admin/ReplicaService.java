@@ -1,6 +1,5 @@
 package io.aitta.api.admin;
 
-import io.aitta.proto.v1.Table;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -28,6 +27,7 @@ import io.aitta.proto.v1.RebalanceResponse;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.TransferPrimaryResponse;
 import io.aitta.topology.Move;
@@ -109,7 +109,8 @@ record ReplicaService(
                     .setEpoch(now.getEpoch())
                     .addAllPartitions(wanted)
                     .addAllCoordinators(now.getTablesList().stream()
-                            .filter(table -> request.getTable().isEmpty() || request.getTable().equals(table.getName()))
+                            .filter(table -> request.getTable().isEmpty()
+                                    || request.getTable().equals(table.getName()))
                             .filter(Table::hasCoordinator)
                             .map(Table::getCoordinator)
                             .toList())
@@ -126,7 +127,8 @@ record ReplicaService(
         List<PartitionInfo> groups =
                 request.getTable().isEmpty() ? topology.partitions() : topology.groupsOf(request.getTable());
         return live.ofGroups(groups, call.deadlineNanos()).thenApply(reports -> {
-            var response = ListPartitionsResponse.newBuilder().setEpoch(topology.epoch().value());
+            var response = ListPartitionsResponse.newBuilder()
+                    .setEpoch(topology.epoch().value());
             for (Partition group : LivePartition.all(topology, groups, reports)) {
                 if (group.getPartition() == PartitionId.COORDINATOR) {
                     response.addCoordinators(group);

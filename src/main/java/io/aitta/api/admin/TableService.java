@@ -1,19 +1,16 @@
 package io.aitta.api.admin;
 
-import io.aitta.topology.reconciler.SplitAdvice;
-import io.aitta.common.NodeId;
-import io.aitta.topology.NodeInfo;
-import io.aitta.proto.v1.SplitEstimate;
-import io.aitta.proto.record.v1.NodeReport;
-import io.aitta.proto.record.v1.NodeQuery;
-import io.aitta.partition.agent.CrossPartitionReports;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
 import io.aitta.api.TopologySource;
+import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
 import io.aitta.config.LimitSettings;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.partition.agent.CrossPartitionReports;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -26,13 +23,16 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.SplitEstimate;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.SplitTableResponse;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import io.aitta.topology.Halving;
+import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.reconciler.SplitAdvice;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -43,7 +43,12 @@ import java.util.concurrent.CompletionStage;
  * Lists and describes tables from the topology that this node knows, and sends requested changes to the orchestrator.
  * Thread-safe.
  */
-record TableService(AdminCommandSender commands, TopologyView view, TopologySource messages, LiveStateCollector live, LimitSettings limits) {
+record TableService(
+        AdminCommandSender commands,
+        TopologyView view,
+        TopologySource messages,
+        LiveStateCollector live,
+        LimitSettings limits) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
         checkValueLimit(request.getOptions());
         return commands.send(request, call).thenApply(done -> {
@@ -75,7 +80,8 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
         return request.getCancel()
                 ? CompletableFuture.completedFuture(plan)
                 : estimate(now, request.getName(), plan, call)
-                        .thenApply(estimate -> plan.toBuilder().setEstimate(estimate).build());
+                        .thenApply(estimate ->
+                                plan.toBuilder().setEstimate(estimate).build());
     }
 
     /** Asks every node which of its recent requests to the table would cross the planned partitions. */
@@ -84,7 +90,10 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
         var query = NodeQuery.newBuilder();
         var planned = query.getCrossPartitionBuilder().setTable(table);
         plan.getPartitionsList().forEach(partition -> planned.addFirstSlots(partition.getFirstSlot()));
-        var nodes = now.nodes().stream().filter(node -> !node.lost()).map(NodeInfo::id).toList();
+        var nodes = now.nodes().stream()
+                .filter(node -> !node.lost())
+                .map(NodeInfo::id)
+                .toList();
         return live.ofNodes(nodes, query.build(), List.of(), call.deadlineNanos())
                 .thenApply(reports -> SplitAdvice.of(
                         CrossPartitionReports.combined(table, reports.nodes().values()),
@@ -92,7 +101,9 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
                                 .flatMap(partition -> reports.usage().of(partition).stream())
                                 .toList(),
                         nodes.stream()
-                                .filter(node -> reports.node(node).filter(NodeReport::hasCrossPartition).isEmpty())
+                                .filter(node -> reports.node(node)
+                                        .filter(NodeReport::hasCrossPartition)
+                                        .isEmpty())
                                 .map(NodeId::value)
                                 .toList()));
     }

@@ -46,6 +46,7 @@ public sealed interface PartitionRequest<R extends Message> {
         @Override
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
             call.context().setWrite(target.partition(), content.operation());
+            call.context().setSlots(content.slots());
             var response = new CompletableFuture<PartitionAccess.Response>();
             var write = content.from(call.connection());
             partitions.write(
@@ -56,6 +57,7 @@ public sealed interface PartitionRequest<R extends Message> {
         /** @throws ApiException if the write was rejected or its outcome is unknown */
         private R response(PartitionId partition, WriteReply response, Call call) {
             call.context().setStages(response);
+            call.context().setResponder(partition);
             Outcome outcome = outcome(response, onlyOrdered, call);
             var header = target.routing().now().header(target.knownEpoch(), partition, response.index(), outcome);
             return toResponse.apply(header, outcome);

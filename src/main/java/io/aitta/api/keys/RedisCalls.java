@@ -149,6 +149,9 @@ public record RedisCalls(
         var keys = DataCommands.keysOf(invocation);
         var slots = routing.slotRule().slotsOf(table, keys, List.of(invocation));
         var target = new Target(routing, table, slots, header.getEpoch());
+        call.context().setKey(target.partition(), null);
+        call.context().setSlots(slots);
+        call.context().setScriptOf(redis);
         return command.isRead()
                 ? read(target, redis, freshness, call)
                 : write(target, target.write(operation).withScriptsOf(redis), call);

@@ -195,8 +195,9 @@ public final class CommandDispatcher {
             context.setCommand(() -> SlowLogEntry.of(request, selected));
         }
         var plan = command.handler().plan(request);
-        if (command.name().equals("exec") && plan instanceof Plan.Keyed keyed) {
-            keyed.steps().forEach(step -> context.setKey(step.partition, null));
+        if ((plan instanceof Waiter waiter ? waiter.attempt : plan) instanceof Plan.Keyed keyed
+                && (keyed.steps().size() == 1 || command.name().equals("exec"))) {
+            keyed.steps().forEach(step -> step.describeIn(context));
         }
         int key = command.keys().isMovable()
                 ? command.keysOf(request).stream().findFirst().orElse(0)

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.api.RequestContext;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.push.LogPosition;
 import io.aitta.api.redis.resp.Errors;
@@ -134,6 +135,13 @@ public final class Step {
                 .toList();
     }
 
+    /** Stores what the metrics and the slow log need to know of a command that consists of this step. */
+    void describeIn(RequestContext context) {
+        context.setKey(partition, null);
+        context.setSlots(slots);
+        context.setScriptOf(request);
+    }
+
     Write write() {
         var operation = Operation.newBuilder().setRedis(request);
         if (isDivisible) {
@@ -169,6 +177,9 @@ public final class Step {
 
     synchronized void onWriteResponse(Response response) {
         if (response.reply() instanceof WriteReply.Done done) {
+            if (!isDivisible) {
+                run.context().setResponder(response.partition());
+            }
             var position = new LogPosition(response.partition(), done.index());
             written = written.isEmpty()
                     ? List.of(position)

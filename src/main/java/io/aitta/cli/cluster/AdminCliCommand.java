@@ -126,7 +126,10 @@ abstract class AdminCliCommand extends CliCommand {
 
     /** The base class for commands for one partition. */
     abstract static class ForPartition extends ForTable {
-        @Parameters(index = "1", paramLabel = "PARTITION", description = "The number of the partition, from 0; 256 for the table's coordinator.")
+        @Parameters(
+                index = "1",
+                paramLabel = "PARTITION",
+                description = "The number of the partition, from 0; 256 for the table's coordinator.")
         int partition;
     }
 

@@ -47,7 +47,8 @@ final class CrossPartitionReport {
         var traffic = estimate.getTraffic();
         var text = new StringBuilder("\n");
         if (traffic.getRequests() > 0) {
-            text.append(crossing(traffic) + " of the last " + traffic.getRequests() + " requests would cross partitions\n")
+            text.append(crossing(traffic) + " of the last " + traffic.getRequests()
+                            + " requests would cross partitions\n")
                     .append(traffic.getCausesCount() == 0 ? "" : causes(traffic) + "\n");
         }
         estimate.getExplanationList().forEach(sentence -> text.append(sentence).append('\n'));

@@ -93,8 +93,8 @@ final class InfoCommand extends AdminCliCommand {
                 .column("UP FOR", responded(node -> Durations.formatUptime(node.getUptimeMillis())))
                 .column("RELEASE", NodeStatus::getRelease)
                 .of(info.getNodesList());
-        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + CrossPartitionReport.tables(info.getTablesList()) + "\n" + nodes
-                + heap(info.getNodesList());
+        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables
+                + CrossPartitionReport.tables(info.getTablesList()) + "\n" + nodes + heap(info.getNodesList());
     }
 
     /** Returns the table of heap use and limits, for the nodes that report them; an empty string if no node does. */

@@ -1,12 +1,12 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.common.PartitionId;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.Text;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -75,7 +75,8 @@ final class PartitionCommand extends CommandGroup {
         }
 
         private String text(ListPartitionsResponse response) {
-            List<Partition> partitions = TopologyReport.merged(response.getPartitionsList(), response.getCoordinatorsList());
+            List<Partition> partitions =
+                    TopologyReport.merged(response.getPartitionsList(), response.getCoordinatorsList());
             return live ? TopologyReport.livePartitions(partitions) : TopologyReport.partitions(partitions);
         }
     }
@@ -164,7 +165,8 @@ final class PartitionCommand extends CommandGroup {
         }
 
         private String defaultSurvivor() {
-            return "the replica with the longest log" + (partition == PartitionId.COORDINATOR ? ", or an empty one" : "");
+            return "the replica with the longest log"
+                    + (partition == PartitionId.COORDINATOR ? ", or an empty one" : "");
         }
     }
 }

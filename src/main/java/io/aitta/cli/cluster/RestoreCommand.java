@@ -82,7 +82,8 @@ final class RestoreCommand extends AdminCliCommand {
     @Option(
             names = "--partitions",
             paramLabel = "N",
-            description = "The number of partitions of new sharded tables, 1 to 256 (default: as before).")
+            description =
+                    "The number of partitions of new tables that were sharded or split, 1 to 256 (default: as before).")
     private @Nullable Integer partitions;
 
     @Option(names = "--overwrite", description = "Delete the data of existing tables.")

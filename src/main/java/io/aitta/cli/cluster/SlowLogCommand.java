@@ -52,7 +52,11 @@ final class SlowLogCommand extends AdminCliCommand {
                 .setLimit(limit);
         var slow = admin().getSlowLog(request.build());
         String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
-        print(slow, unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList())) + hotKeys(slow) + CrossPartitionReport.causes(slow.getCrossPartitionMap()));
+        print(
+                slow,
+                unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()))
+                        + hotKeys(slow)
+                        + CrossPartitionReport.causes(slow.getCrossPartitionMap()));
         if (!isJson() && slow.getSilentNodesCount() > 0) {
             warn("no response from " + String.join(", ", slow.getSilentNodesList()));
         }

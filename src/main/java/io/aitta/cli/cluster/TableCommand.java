@@ -1,8 +1,5 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.proto.v1.GetInfoResponse;
-import io.aitta.proto.v1.Table;
-import io.aitta.common.Feature;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
@@ -13,6 +10,7 @@ import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
+import io.aitta.common.Feature;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -21,11 +19,13 @@ import io.aitta.proto.v1.DescribeTableResponse;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
 import io.aitta.proto.v1.GetInfoRequest;
+import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
+import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TableStatus;
 import java.util.ArrayList;
@@ -73,7 +73,10 @@ final class TableCommand extends CommandGroup {
         @Option(names = "--partitions", paramLabel = "N", description = "Split in advance: 1 to 256 (default: 1).")
         private @Nullable Integer partitions;
 
-        @Option(names = {"--manual-splits", "--single-partition"}, description = "Split only on 'aitta table split', and look like a single Redis server, as the table default does.")
+        @Option(
+                names = {"--manual-splits", "--single-partition"},
+                description =
+                        "Split only on 'aitta table split', and look like a single Redis server, as the table default does.")
         private boolean manualSplits;
 
         @Option(
@@ -252,7 +255,9 @@ final class TableCommand extends CommandGroup {
             return print(
                     describeTable(table),
                     response -> TopologyReport.tables(List.of(response.getTable())) + "\n"
-                            + TopologyReport.partitions(TopologyReport.merged(response.getPartitionsList(), TopologyReport.coordinators(List.of(response.getTable())))));
+                            + TopologyReport.partitions(TopologyReport.merged(
+                                    response.getPartitionsList(),
+                                    TopologyReport.coordinators(List.of(response.getTable())))));
         }
     }
 

@@ -41,7 +41,10 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
     @Option(names = "--cancel", description = "Cancel the requested splits that have not begun.")
     private boolean cancel;
 
-    @Option(names = "--dry-run", description = "Only print the slot ranges that would result, which recent requests would cross partitions, and whether the split would help.")
+    @Option(
+            names = "--dry-run",
+            description =
+                    "Only print the slot ranges that would result, which recent requests would cross partitions, and whether the split would help.")
     private boolean dryRun;
 
     @Mixin
@@ -65,7 +68,8 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
         var plan = admin().splitTable(request.build());
         if (dryRun) {
             String estimate = plan.hasEstimate() ? CrossPartitionReport.estimate(plan.getEstimate()) : "";
-            return printResult(ranges(plan) + estimate + plan.getPartitionsCount() + " partitions; nothing was done", plan);
+            return printResult(
+                    ranges(plan) + estimate + plan.getPartitionsCount() + " partitions; nothing was done", plan);
         }
         String result = cancel ? "has no more splits requested" : "will have " + partitions + " partitions";
         if (wait) {
@@ -96,8 +100,8 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
                 .count();
         String state = ready + " of " + wanted + " partitions";
         progress().show(ProgressDisplay.bar(100 * ready / wanted, BAR_WIDTH) + " " + state + "\n");
-        boolean isCoordinatorReady =
-                !now.getTable().hasCoordinator() || now.getTable().getCoordinator().getTerm() > 0;
+        boolean isCoordinatorReady = !now.getTable().hasCoordinator()
+                || now.getTable().getCoordinator().getTerm() > 0;
         return ready == wanted && isCoordinatorReady ? Status.done(ready) : Status.pending(state);
     }
 }

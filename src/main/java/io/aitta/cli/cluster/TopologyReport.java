@@ -1,14 +1,12 @@
 package io.aitta.cli.cluster;
 
-import java.util.Comparator;
-import java.util.stream.Stream;
-import io.aitta.common.PartitionId;
 import static io.aitta.cli.text.Text.orDash;
 
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ExternalEndpoints;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
@@ -22,11 +20,13 @@ import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Formats nodes, tables and partitions as text tables, either as recorded in the topology or with their live state. */
 final class TopologyReport {
@@ -158,7 +158,10 @@ final class TopologyReport {
     }
 
     static List<Partition> coordinators(List<Table> tables) {
-        return tables.stream().filter(Table::hasCoordinator).map(Table::getCoordinator).toList();
+        return tables.stream()
+                .filter(Table::hasCoordinator)
+                .map(Table::getCoordinator)
+                .toList();
     }
 
     /** Lists each table's coordinator after its partitions. */

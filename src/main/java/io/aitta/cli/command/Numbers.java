@@ -1,7 +1,7 @@
 package io.aitta.cli.command;
 
-import io.aitta.common.PartitionId;
 import io.aitta.common.KeyHash;
+import io.aitta.common.PartitionId;
 import org.jspecify.annotations.Nullable;
 
 /** Validates user-supplied numbers and durations before anything is sent to the cluster. */

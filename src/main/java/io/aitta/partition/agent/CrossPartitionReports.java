@@ -55,7 +55,8 @@ public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology
         int middle = Halving.upperHalf(owned).first();
         return Math.round(spans.entrySet().stream()
                 .filter(span -> owned.contains(span.getKey()))
-                .filter(span -> span.getKey().first() < middle && middle <= span.getKey().last())
+                .filter(span -> span.getKey().first() < middle
+                        && middle <= span.getKey().last())
                 .mapToDouble(Map.Entry::getValue)
                 .sum());
     }

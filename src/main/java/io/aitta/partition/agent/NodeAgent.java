@@ -13,6 +13,7 @@ import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.ReplicaGauges;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
@@ -47,6 +48,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -187,7 +190,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
-        node.metrics().crossPartition().tick(now, table -> node.topology().get().table(table).isPresent());
+        node.metrics()
+                .crossPartition()
+                .tick(now, table -> node.topology().get().table(table).isPresent());
         if (load.isKnown()) {
             history.sample(now, () -> NodeSample.newBuilder()
                     .setTraffic(traffic.total())
@@ -275,13 +280,15 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setMembership(node.membership().get())
                 .setRetention(replicas.retention())
                 .setCorrupt(replicas.resources().corruption().isFound());
-        putExpiryLags(report);
+        report.putAllExpiryLagMillis(largest(ReplicaGauges::expiryLagMillis))
+                .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));
         putReplicas(report, query);
         if (query.getUsage()) {
             report.setUsage(usage.usage());
         }
         if (query.hasCrossPartition()) {
-            var reports = new CrossPartitionReports(node.metrics().crossPartition(), node.topology().get());
+            var reports = new CrossPartitionReports(
+                    node.metrics().crossPartition(), node.topology().get());
             report.setCrossPartition(reports.report(query.getCrossPartition()));
         }
         if (query.getHistory()) {
@@ -323,13 +330,14 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return vitals;
     }
 
-    private void putExpiryLags(NodeReport.Builder report) {
-        replicas.all().stream()
-                .map(replica -> Map.entry(replica.id(), replica.gauges().expiryLagMillis()))
-                .filter(lag -> lag.getValue() > 0)
+    /** The largest values above 0 of one gauge of the replicas, by partition. */
+    private Map<String, Long> largest(ToLongFunction<ReplicaGauges> gauge) {
+        return replicas.all().stream()
+                .map(replica -> Map.entry(replica.id().toString(), gauge.applyAsLong(replica.gauges())))
+                .filter(value -> value.getValue() > 0)
                 .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_PER_MESSAGE)
-                .forEach(lag -> report.putExpiryLagMillis(lag.getKey().toString(), lag.getValue()));
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
     }
 
     /** Builds the node's load report. The stage completes on another thread, when the size of the journal is known. */

@@ -92,7 +92,8 @@ public final class UsageMeter {
                 .limit(MAX_REPLICAS)
                 .forEach(size -> report.putReplicaBytes(size.getKey().toString(), size.getValue()));
         Optional.ofNullable(node.topology().get())
-                .ifPresent(topology -> new CrossPartitionReports(node.metrics().crossPartition(), topology).addTo(report));
+                .ifPresent(
+                        topology -> new CrossPartitionReports(node.metrics().crossPartition(), topology).addTo(report));
         long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
         double busyThreads = node.replicas().all().stream()
                 .mapToDouble(replica -> replica.load().busy())

@@ -7,6 +7,8 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.Trial;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.metrics.TransactionMetrics;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.binlog.LogCache;
 import io.aitta.partition.replica.cold.ColdReads;
@@ -71,6 +73,8 @@ public final class LocalReplica implements SnapshotSource {
      */
     final LogCache.Tail cachedEntries;
 
+    final TransactionMetrics transactions;
+
     final ElectionQueue.Ticket electionTicket;
 
     /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
@@ -96,6 +100,17 @@ public final class LocalReplica implements SnapshotSource {
 
     /** @param node the replicas of the node, which need not include this one yet */
     LocalReplica(NodeId self, PartitionId id, ActorRef<Replica.Command> actor, ReplicaStore store, LocalReplicas node) {
+        this(self, id, actor, store, node, ReplicaMetrics.none());
+    }
+
+    LocalReplica(
+            NodeId self,
+            PartitionId id,
+            ActorRef<Replica.Command> actor,
+            ReplicaStore store,
+            LocalReplicas node,
+            ReplicaMetrics metrics) {
+        this.transactions = metrics.transactions();
         this.self = self;
         this.node = node;
         this.resources = node.resources();

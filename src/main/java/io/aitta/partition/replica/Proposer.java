@@ -220,7 +220,7 @@ class Proposer {
     }
 
     private void noteLockWait(Replica.Write write) {
-        local.resources().counters().lockWaits().increment();
+        local.transactions.lockWaited(local.id().table());
         var stamp = write.stamp();
         if (stamp != null) {
             lanesAtLock.put(stamp.getClientId(), write.replyTo());

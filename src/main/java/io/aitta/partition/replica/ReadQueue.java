@@ -256,7 +256,7 @@ final class ReadQueue {
         }
         atLock.add(read);
         local.readsWaitAtLock = true;
-        local.resources().counters().lockWaits().increment();
+        local.transactions.lockWaited(local.id().table());
         return true;
     }
 

@@ -305,7 +305,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 id,
                 context.getSelf(),
                 replicaContext.store().replica(id),
-                replicaContext.replicas());
+                replicaContext.replicas(),
+                replicaContext.metrics());
         this.requests = new WaitingRequests(id, replicaContext, local, timers, () -> state);
         startLog();
         replicaContext.replicas().add(local);

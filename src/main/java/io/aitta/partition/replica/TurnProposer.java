@@ -167,7 +167,7 @@ final class TurnProposer extends Proposer {
     }
 
     private void onCommitted(TurnSummary turn) {
-        LOG.trace("{} has committed {}", local.id(), turn);
+        local.transactions.turnCommitted(local.id().table(), turn.operations(), turn.roundTrips(), turn.nanos());
     }
 
     // ---- messages -----------------------------------------------------------------------------------------------

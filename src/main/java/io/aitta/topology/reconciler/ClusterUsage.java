@@ -1,9 +1,9 @@
 package io.aitta.topology.reconciler;
 
-import io.aitta.topology.Halving;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.topology.Halving;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.balancer.DiskCapacity;
 import java.util.Map;
@@ -18,7 +18,11 @@ import java.util.Set;
  * @param straddling by partition, the fraction of its table's requests that has keys in both of its halves and nowhere
  *     else. These requests would cross partitions after its split. Partitions without such requests are missing
  */
-public record ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore, Map<PartitionId, Double> straddling) {
+public record ClusterUsage(
+        DiskCapacity disks,
+        Map<PartitionId, PartitionUsage> partitions,
+        Set<NodeId> withIdleCore,
+        Map<PartitionId, Double> straddling) {
     public static final ClusterUsage UNKNOWN = new ClusterUsage(DiskCapacity.UNLIMITED, Map.of(), Set.of());
 
     public ClusterUsage {

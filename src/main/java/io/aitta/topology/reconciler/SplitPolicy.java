@@ -157,7 +157,8 @@ public final class SplitPolicy {
      *
      * @param crossingIfSplit see {@link ClusterUsage#crossingIfSplit}
      */
-    public static Optional<String> advice(Settings settings, TableInfo table, PartitionUsage usage, double crossingIfSplit) {
+    public static Optional<String> advice(
+            Settings settings, TableInfo table, PartitionUsage usage, double crossingIfSplit) {
         if (usage.partition().isCoordinator()) {
             return usage.busy() < settings.maxBusy()
                     ? Optional.empty()
@@ -180,9 +181,12 @@ public final class SplitPolicy {
                             + " --partitions " + Math.min(KeyHash.BUCKETS, 2 * table.partitions()) + " --dry-run");
         }
         if (usage.busy() >= settings.maxBusy() && crossingIfSplit > SplitAdvice.MAX_HARMLESS_SHARE) {
-            return Optional.of("is " + Math.round(100 * usage.busy()) + " % busy, but is not split for its load, because "
-                    + Math.round(100 * crossingIfSplit) + " % of its requests would then cross partitions. To see which:"
-                    + " aitta table split " + table.name() + " --partitions " + Math.min(KeyHash.BUCKETS, 2 * table.partitions()) + " --dry-run");
+            return Optional.of(
+                    "is " + Math.round(100 * usage.busy()) + " % busy, but is not split for its load, because "
+                            + Math.round(100 * crossingIfSplit)
+                            + " % of its requests would then cross partitions. To see which:"
+                            + " aitta table split " + table.name() + " --partitions "
+                            + Math.min(KeyHash.BUCKETS, 2 * table.partitions()) + " --dry-run");
         }
         return usage.largestBucketBytes() > settings.maxBytes()
                 ? Optional.of("has " + (usage.bytes() >> 20) + " MiB, of which no split can divide "

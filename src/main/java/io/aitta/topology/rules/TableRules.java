@@ -142,7 +142,9 @@ final class TableRules {
     private static TopologyBuilder alter(Topology topology, AlterTableRequest alter) {
         Validation.checkOrdinaryTableName(alter.getName());
         Validation.rejectField(
-                alter.getOptions().equals(TableOptions.getDefaultInstance()) && !alter.getSharded() && !alter.getManualSplits(),
+                alter.getOptions().equals(TableOptions.getDefaultInstance())
+                        && !alter.getSharded()
+                        && !alter.getManualSplits(),
                 ErrorReason.BAD_OPTION,
                 "options",
                 "nothing to alter; give sharded, manual_splits, default_time_to_live_millis, default_read_consistency,"

@@ -206,6 +206,27 @@ class CheckServiceTest {
     }
 
     @Test
+    void aLockThatStaysIsCriticalAndTheAdviceIsAboutTheCoordinator() {
+        var users = view.current().table("users").orElseThrow();
+        var topology = view.current().toBuilder()
+                .addCoordinator(users, NODES.stream().map(NodeId::new).toList())
+                .preview();
+        view = TestViews.of(topology);
+        nodes.report(new NodeId("n001"), report -> report.putLockedMillis("users@1/0", 7_000)
+                .putLockedMillis("users@1/1", 1_000));
+        nodes.with("n003", NodeState.DOWN);
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .filteredOn(finding -> finding.getKind() == CheckKind.CHECK_KIND_LOCK)
+                .singleElement()
+                .satisfies(finding -> {
+                    assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
+                    assertThat(finding.getMessage())
+                            .startsWith("users/0 has had keys locked for 7 s")
+                            .contains("start n003", "aitta partition recover users 256 --unsafe");
+                });
+    }
+
+    @Test
     void aNodeWhoseSeedsNameNoOtherNodeIsMentionedWithoutChangingTheVerdict() {
         var addresses = view.current().nodes().stream()
                 .map(node -> node.message().getClusterEndpoint())

@@ -59,7 +59,8 @@ class OrderedIndexCommandsTest extends SingleNodeFixture {
 
     @Test
     void onlyNewSinglePartitionTablesCanHaveAnOrderedIndex() {
-        assertThat(shell.runLine("table create u --ordered-index").err()).contains("needs a single-partition table");
+        assertThat(shell.runLine("table create u --ordered-index").err())
+                .contains("needs a table of one partition that splits only on command");
         assertThatThrownBy(() -> alterTable("t", TableOptions.newBuilder().setOrderedIndex(false)))
                 .hasMessageContaining("fixed when a table is created");
     }

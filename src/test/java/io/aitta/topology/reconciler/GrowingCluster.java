@@ -43,6 +43,9 @@ final class GrowingCluster {
     /** Changes what the primaries report. */
     UnaryOperator<PartitionUsage> measured = usage -> usage;
 
+    /** See {@link ClusterUsage#straddling}. */
+    final Map<PartitionId, Double> straddling = new HashMap<>();
+
     boolean hasIdleCores;
     Topology topology;
     /** The real time that each decision of the reconciler took. */
@@ -187,7 +190,7 @@ final class GrowingCluster {
                             Optional.empty())));
         }
         reports.keySet().removeAll(topology.moves().byPartition().keySet());
-        var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of());
+        var usage = new ClusterUsage(DiskCapacity.UNLIMITED, usages, hasIdleCores ? up() : Set.of(), straddling);
         long begin = System.nanoTime();
         var actions = reconciler.decide(topology, up(), Set.of(), usage, reports, now, 0);
         decisionMillis.add((System.nanoTime() - begin) / 1_000_000);

@@ -158,6 +158,22 @@ class SplitPolicyTest {
     }
 
     @Test
+    void loadDoesNotSplitAPartitionWhoseRequestsWouldThenCrossPartitions() {
+        cluster.create("t", 0);
+        cluster.hasIdleCores = true;
+        measure(MIB, 0, 0.9, null);
+        var table = cluster.topology.table("t").orElseThrow();
+        cluster.straddling.put(table.partition(0), 0.3);
+        assertThat(settled()).isOne();
+        var busy = new PartitionUsage(table.partition(0), SlotRange.ALL, MIB, 0, 0.9, Optional.empty());
+        assertThat(SplitPolicy.advice(SplitSettings.DEFAULT, table, busy, 0.3).orElseThrow())
+                .contains("30 % of its requests would then cross partitions");
+
+        cluster.straddling.put(table.partition(0), 0.05);
+        assertThat(settled()).isEqualTo(2);
+    }
+
+    @Test
     void aTableSpreadsOverNewNodesAsFarAsItsSizeJustifies() {
         cluster.create("t", 300 * MIB);
         cluster.growTo(6);

@@ -13,8 +13,6 @@ import java.util.concurrent.atomic.LongAdder;
  * @param bytesApplied the bytes of the batches that were applied
  * @param batchesOverlapped the batches that this node's lanes have sent while an earlier batch was outstanding
  * @param batchesVoided those of {@code batchesOverlapped} that had no effect, so that their writes were queued again
- * @param lockWaits how often primaries have set a write or a read aside, because a transaction across partitions had locked
- *     one of its keys
  * @param primaryTransfers the durations of the last {@value #TRANSFERS_KEPT} primary transfers from this node, in
  *     nanoseconds, the newest last: from the time requests started to wait until they were forwarded to the new primary.
  *     Copy the queue to iterate
@@ -25,13 +23,11 @@ public record ReplicaCounters(
         LongAdder bytesApplied,
         LongAdder batchesOverlapped,
         LongAdder batchesVoided,
-        LongAdder lockWaits,
         Queue<Long> primaryTransfers) {
     private static final int TRANSFERS_KEPT = 1_000;
 
     public ReplicaCounters() {
         this(
-                new LongAdder(),
                 new LongAdder(),
                 new LongAdder(),
                 new LongAdder(),

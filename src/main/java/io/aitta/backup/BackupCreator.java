@@ -1,12 +1,14 @@
 package io.aitta.backup;
 
+import java.util.HashSet;
+import java.util.Set;
+import io.aitta.backup.PartitionBackup.Copy;
 import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.LogSpan;
-import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.client.AittaException;
@@ -36,7 +38,7 @@ import java.util.stream.Collectors;
  *
  * <p>If reading a partition fails, for example because its node was lost, the read continues after the partition's last
  * complete segment, on any node and at a later log index. The backup has every write that was acknowledged before
- * {@link #run} was called.
+ * {@link #run} was called. In the end, {@link CutAligner} completes the transactions across partitions.
  *
  * <p>The manifest is written only after all files have been read back. So a complete backup was restorable at the time
  * when it was made.
@@ -44,6 +46,9 @@ import java.util.stream.Collectors;
 public final class BackupCreator {
     /** The number of partitions that are read concurrently. */
     public static final int PARALLEL = 4;
+
+    /** How often partitions may be copied again because their changes were gone, before the backup fails. */
+    private static final int MAX_COPIES_FOR_CUT = 3;
 
     private final BackupRepository repository;
     private final BackupStorage storage;
@@ -114,7 +119,7 @@ public final class BackupCreator {
     }
 
     /** @param resume whether to resume an interrupted backup, which then keeps its original start time */
-    Manifest run(boolean resume) throws IOException {
+    public Manifest run(boolean resume) throws IOException {
         try (var lock = storage.lock(BackupRepository.LOCK).orElse(null)) {
             return create(resume, lock != null, OptionalLong.empty());
         }
@@ -299,7 +304,9 @@ public final class BackupCreator {
     private final class Run {
         private final Begun begun;
         private final ExecutorService pool;
-        private final Map<String, SortedMap<Integer, PartitionFile>> files = new HashMap<>();
+        private final Map<String, SortedMap<Integer, Copy>> files = new HashMap<>();
+ private final Set<String> aligned = new HashSet<>();
+ private int copiesForCut;
 
         Run(Begun begun, ExecutorService pool) {
             this.begun = begun;
@@ -313,7 +320,7 @@ public final class BackupCreator {
                 var topology = source.topology();
                 var tables = present(begun, topology);
                 progress.begin(tables.stream().mapToInt(Table::getPartitions).sum());
-                var started = new LinkedHashMap<Partition, Future<PartitionFile>>();
+                var started = new LinkedHashMap<Partition, Future<Copy>>();
                 tables.forEach(table -> topology.getPartitionsList().stream()
                         .filter(partition -> partition.getTable().equals(table.getName()) && isDue(partition))
                         .forEach(partition -> started.put(partition, start(table, partition))));
@@ -321,9 +328,14 @@ public final class BackupCreator {
                     filesOf(copy.getKey().getTable()).put(copy.getKey().getPartition(), await(copy.getValue()));
                     progressNanos = System.nanoTime();
                 }
-                var copied = tables.stream().map(this::backupOf).toList();
-                if (copied.stream().allMatch(TableBackup::hasAllSlots)) {
-                    return copied;
+                for (Table table : tables) {
+                    if (!aligned.contains(table.getName()) && backupOf(table).hasAllSlots()) {
+                        align(table.getName());
+                        progressNanos = System.nanoTime();
+                    }
+                }
+                if (aligned.size() == tables.size()) {
+                    return tables.stream().map(this::backupOf).toList();
                 }
                 if (started.isEmpty()) {
                     copies.awaitTopology(progressNanos);
@@ -331,22 +343,33 @@ public final class BackupCreator {
             }
         }
 
+        private void align(String table) throws IOException {
+            var outcome = CutAligner.align(filesOf(table).values());
+            if (outcome == CutAligner.Outcome.ALIGNED) {
+                aligned.add(table);
+            } else if (outcome == CutAligner.Outcome.COPIED_AGAIN && ++copiesForCut == MAX_COPIES_FOR_CUT) {
+                throw new BackupException("table '" + table + "' has transactions across partitions, so its binlogs must"
+                        + " keep all changes while it is copied, and they are too short. Raise"
+                        + " aitta.replication.retention-size, and start a new backup");
+            }
+        }
+
         /** The files that were written so far for one of the backup's tables, by partition. */
-        private SortedMap<Integer, PartitionFile> filesOf(String table) {
+        private SortedMap<Integer, Copy> filesOf(String table) {
             return requireNonNull(files.get(table));
         }
 
         private TableBackup backupOf(Table table) {
-            return TableBackup.of(table, List.copyOf(filesOf(table.getName()).values()));
+            return TableBackup.of(table, filesOf(table.getName()).values().stream().map(Copy::file).toList());
         }
 
         private boolean isDue(Partition partition) {
             var done = filesOf(partition.getTable());
             return (!partition.hasParent() || done.containsKey(partition.getParent()))
-                    && done.values().stream().noneMatch(file -> file.slots().contains(partition.getFirstSlot()));
+                    && done.values().stream().noneMatch(copy -> copy.file().slots().contains(partition.getFirstSlot()));
         }
 
-        private Future<PartitionFile> start(Table table, Partition partition) {
+        private Future<Copy> start(Table table, Partition partition) {
             return pool.submit(() -> copies.copy(begun, table, partition));
         }
     }
@@ -363,7 +386,7 @@ public final class BackupCreator {
         }
     }
 
-    private static PartitionFile await(Future<PartitionFile> result) throws IOException {
+    private static Copy await(Future<Copy> result) throws IOException {
         try {
             return result.get();
         } catch (InterruptedException e) {

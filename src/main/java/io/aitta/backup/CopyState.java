@@ -1,5 +1,6 @@
 package io.aitta.backup;
 
+import io.aitta.common.Invariant;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -43,6 +44,8 @@ final class CopyState {
 
     /** The cursor at which the next segment of rows starts; empty if no more rows follow. */
     private ByteString cursor = ByteString.EMPTY;
+
+    private boolean isExtending;
 
     CopyState(Table table, int partition) {
         this.table = table;
@@ -119,10 +122,28 @@ final class CopyState {
         return discarded;
     }
 
+    /** The end record of the snapshot, or of the cut, at which the file ends. Only valid after the first segment. */
+    BackupEnd target() {
+        return requireNonNull(target, "no segment was added");
+    }
+
+    /** Moves the end of a complete file to a later position, so that the changes up to there follow. */
+    void extendTo(BackupEnd later) {
+        Invariant.check(isComplete(), "a file is extended before it has all rows");
+        target = later;
+        isExtending = true;
+    }
+
+    /** Whether the file has all its rows, and only changes follow. */
+    boolean isExtending() {
+        return isExtending;
+    }
+
     /** Forgets all segments, and returns them. */
     private List<Segment> startAgain() {
         var discarded = List.copyOf(segments);
         segments.clear();
+        isExtending = false;
         reached = null;
         target = null;
         cursor = ByteString.EMPTY;

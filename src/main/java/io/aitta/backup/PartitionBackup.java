@@ -1,5 +1,10 @@
 package io.aitta.backup;
 
+import java.util.function.Predicate;
+import java.util.OptionalLong;
+import io.aitta.transfer.BinlogCursor;
+import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.BackupEnd;
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
@@ -93,8 +98,10 @@ final class PartitionBackup {
     /**
      * Copies what earlier runs of this backup have not copied yet. Each segment is read back, which verifies it.
      */
-    PartitionFile copy(Begun begun, Table table, Partition partition) throws IOException {
-        return new Copy(begun, table, partition).run();
+    Copy copy(Begun begun, Table table, Partition partition) throws IOException {
+        var copy = new Copy(begun, table, partition);
+        copy.run();
+        return copy;
     }
 
     /**
@@ -129,14 +136,22 @@ final class PartitionBackup {
         return new BackupException("the backup was stopped; --resume continues it");
     }
 
-    /** The backup of one partition. */
-    private final class Copy {
+    @FunctionalInterface
+    private interface Attempt<T> {
+        T run() throws IOException;
+    }
+
+    /** The backup of one partition. For one thread at a time. */
+    final class Copy implements CutAligner.File {
         private final Begun begun;
         private final Table table;
         private final int partition;
         private final CopyState state;
         private final BackupProgress.OfPartition meter;
         private int restarts;
+
+        /** The number of the next segment. */
+        private int next;
 
         // Each received record resets the timeout and the backoff.
         private long lastRecordNanos;
@@ -150,9 +165,74 @@ final class PartitionBackup {
             this.meter = progress.start(partition);
         }
 
-        PartitionFile run() throws IOException {
+        private void run() throws IOException {
+            complete();
+            meter.finish();
+        }
+
+        PartitionFile file() {
+            return state.file();
+        }
+
+        @Override
+        public BackupEnd end() {
+            return state.target();
+        }
+
+        @Override
+        public BackupEnd probe() throws IOException {
+            // Only the end of the stream is needed, so ask for the shortest stream: a single row.
+            var request = state.wholePartition().toBuilder().setMaxBytes(1).build();
+            return retrying(() -> {
+                try (var reading = source.read(table, request)) {
+                    BackupBegin begin = null;
+                    while (true) {
+                        BackupRecord record = receive(reading);
+                        begin = checked(begin, record, request);
+                        if (record.hasEnd()) {
+                            return record.getEnd().toBuilder().clearCursor().build();
+                        }
+                    }
+                }
+            });
+        }
+
+        @Override
+        public OptionalLong firstIndexOf(Predicate<Event> isWanted, long untilIndex) throws IOException {
+            var cursor = new BinlogCursor(table.getName(), table.getCreatedEpoch(), partition, file().end());
+            var request = cursor.request(0).setUntilIndex(untilIndex).build();
+            return retrying(() -> {
+                try (var reading = source.read(table, request)) {
+                    // If the changes are gone, the extension notices that too, and copies the partition again.
+                    boolean hasChanges = !checked(null, receive(reading), request).getWhole();
+                    while (hasChanges) {
+                        BackupRecord record = receive(reading);
+                        var found = record.getEvents().getEventsList().stream().filter(isWanted).findFirst();
+                        if (found.isPresent()) {
+                            return OptionalLong.of(found.get().getIndex());
+                        }
+                        hasChanges = !record.hasEnd();
+                    }
+                    return OptionalLong.empty();
+                }
+            });
+        }
+
+        @Override
+        public void extendTo(BackupEnd later) throws IOException {
+            // An interrupted run may have extended the file to another position.
+            for (int number = next; storage.exists(name(number)) || storage.exists(name(number) + SUMMARY); number++) {
+                storage.delete(name(number) + SUMMARY);
+                storage.delete(name(number));
+            }
+            state.extendTo(later);
+            complete();
+        }
+
+        private void complete() throws IOException {
             var trusted = new ArrayList<Segment>();
-            for (int number = 0; !state.isComplete(); number++) {
+            while (!state.isComplete()) {
+                int number = next++;
                 checkStopped();
                 List<Segment> discarded;
                 if (storage.exists(name(number) + SUMMARY)) {
@@ -171,8 +251,6 @@ final class PartitionBackup {
                 }
             }
             checkExist(trusted);
-            meter.finish();
-            return state.file();
         }
 
         /**
@@ -181,7 +259,8 @@ final class PartitionBackup {
          */
         private List<Segment> addSegment(int number) throws IOException {
             if (!storage.exists(name(number))) {
-                writeWithRetries(nextRequest(), name(number));
+                var request = nextRequest();
+                retrying(() -> write(request, name(number)));
             }
             Summary summary;
             try (var reader = new ChunkReader(storage, name(number))) {
@@ -200,7 +279,7 @@ final class PartitionBackup {
         }
 
         private ReadPartitionRequest nextRequest() {
-            return restarts >= MAX_RESTARTS ? state.wholePartition() : state.nextRequest(segmentBytes);
+            return restarts >= MAX_RESTARTS && !state.isExtending() ? state.wholePartition() : state.nextRequest(segmentBytes);
         }
 
         private void checkExist(List<Segment> segments) throws IOException {
@@ -213,13 +292,12 @@ final class PartitionBackup {
             }
         }
 
-        private void writeWithRetries(ReadPartitionRequest request, String file) throws IOException {
+        private <T> T retrying(Attempt<T> attempt) throws IOException {
             var backoff = new Backoff(timeout.firstPause().toMillis(), LONGEST_PAUSE_MILLIS);
             lastRecordNanos = System.nanoTime();
             for (int tries = 1; ; tries++) {
                 try {
-                    write(request, file);
-                    return;
+                    return attempt.run();
                 } catch (AittaException failure) {
                     checkStopped();
                     boolean late = System.nanoTime() - lastRecordNanos
@@ -233,20 +311,25 @@ final class PartitionBackup {
             }
         }
 
-        private void write(ReadPartitionRequest request, String file) throws IOException {
+        private BackupRecord receive(BackupSource.Reading reading) {
+            BackupRecord record = reading.next(timeout.silence());
+            lastRecordNanos = System.nanoTime();
+            retries = 0;
+            checkStopped();
+            return record;
+        }
+
+        private BackupEnd write(ReadPartitionRequest request, String file) throws IOException {
             try (var reading = source.read(table, request);
                     var writer = new ChunkWriter(storage, file)) {
                 BackupBegin begin = null;
                 while (true) {
-                    BackupRecord record = reading.next(timeout.silence());
-                    lastRecordNanos = System.nanoTime();
-                    retries = 0;
-                    checkStopped();
+                    BackupRecord record = receive(reading);
                     begin = checked(begin, record, request);
                     meter.read(begin, record, writer.write(record));
                     if (record.hasEnd()) {
                         writer.finish();
-                        return;
+                        return record.getEnd();
                     }
                 }
             }

@@ -1,5 +1,6 @@
 package io.aitta.backup;
 
+import java.util.Set;
 import com.google.common.base.Throwables;
 import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
@@ -114,6 +115,9 @@ final class PartitionPoller implements AutoCloseable {
     /** The timeouts of the partitions whose last read has timed out. */
     private final Map<Id, Duration> longerTimeouts = new ConcurrentHashMap<>();
 
+    /** The partitions that held locks at their last read. A transaction may be committed that is not in their logs yet. */
+    private final Set<Id> locked = ConcurrentHashMap.newKeySet();
+
     private final AtomicLong reads = new AtomicLong();
 
     /**
@@ -138,13 +142,14 @@ final class PartitionPoller implements AutoCloseable {
         var ids = requests.stream().map(Request::id).collect(Collectors.toSet());
         lastReads.keySet().retainAll(ids);
         longerTimeouts.keySet().retainAll(ids);
+        locked.retainAll(ids);
         var outcomes = new ConcurrentHashMap<Request, Outcome>();
         var live = requests.size() > maxAlwaysRead ? liveState(requests) : Map.<Id, Partition>of();
         var due = new ArrayList<Request>();
         for (Request request : requests) {
             // The reports have no fingerprints, so each partition is read at least once.
             Partition state = lastReads.containsKey(request.id()) ? live.get(request.id()) : null;
-            if (state != null && endsAt(state, request.after())) {
+            if (state != null && !locked.contains(request.id()) && endsAt(state, request.after())) {
                 var stream = request.streamTo(request.after(), Map.of(), 0);
                 outcomes.put(
                         request,
@@ -238,12 +243,17 @@ final class PartitionPoller implements AutoCloseable {
         Duration timeout = Objects.requireNonNullElse(longerTimeouts.remove(wanted.id()), TIMEOUT);
         var frames = new ByteArrayOutputStream();
         var lastMillis = new AtomicLong();
+        // Nothing is known about the locks until a read has succeeded.
+        locked.add(wanted.id());
         try (var reading = source.read(table, cursor.request(maxBytes).build())) {
             var outcome = cursor.read(() -> reading.next(timeout), events -> {
                 frames.write(EventFrames.encode(events));
                 lastMillis.set(events.getEvents(events.getEventsCount() - 1).getTimestampMillis());
             });
             if (outcome instanceof BinlogCursor.Advanced read) {
+                if (!read.isLocked()) {
+                    locked.remove(wanted.id());
+                }
                 return new Changes(
                         wanted.streamTo(read.end(), read.splits(), frames.size()),
                         frames.toByteArray(),

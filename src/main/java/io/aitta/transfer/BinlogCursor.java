@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.Invariant;
 import io.aitta.proto.v1.BackupBegin;
@@ -59,8 +60,10 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
      *
      * @param splits the splits among the changes: for each child, the index after which its own binlog continues
      * @param headIndex the partition's newest log index at the time of the read
+     * @param newestTurn the newest turn that had reached the partition at that time: see {@link Turns}
+     * @param isLocked whether that turn held locks, so that its changes may follow although the partition is idle
      */
-    public record Advanced(Position end, Map<Integer, Long> splits, long headIndex) implements Outcome {
+    public record Advanced(Position end, Map<Integer, Long> splits, long headIndex, TurnNumber newestTurn, boolean isLocked) implements Outcome {
         /** Whether a limit of the request has ended the read before the newest log entry. */
         public boolean isCutOff() {
             return end.index() < headIndex;
@@ -118,6 +121,6 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
         return new Advanced(
                 Position.of(end),
                 new TreeMap<>(end.getSplitsMap()),
-                end.getPosition().getIndex());
+                end.getPosition().getIndex(), end.getNewestTurn(), end.getLocked());
     }
 }

@@ -1,5 +1,10 @@
 package io.aitta.backup;
 
+import java.util.function.LongSupplier;
+import java.util.HashSet;
+import java.util.Set;
+import io.aitta.proto.record.v1.AppliedWrites;
+import io.aitta.proto.record.v1.Turn;
 import com.google.protobuf.ByteString;
 import io.aitta.api.watch.PartitionReads;
 import io.aitta.client.AittaException;
@@ -32,7 +37,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The disk of a single node: tables of strings, each partition with its rows and its binlog. The node's real reader
- * serves the backups from it. It may be read by many threads while none changes it.
+ * serves the backups from it. Many threads may call {@link #read(ReadPartitionRequest)}. A thread that changes the
+ * node meanwhile must synchronize on it.
  */
 final class SimulatedNode {
     /** Partitions are split in halves, down to a quarter of the slots. */
@@ -46,6 +52,15 @@ final class SimulatedNode {
         long timestampMillis;
         final List<Changed> binlog = new ArrayList<>();
         final TreeMap<String, String> rows = new TreeMap<>();
+        Turn fence = Turn.getDefaultInstance();
+
+        /** The keys that the turn {@link #fence} has locked. */
+        final Set<String> locked = new HashSet<>();
+
+        /** The committed write set that is on its way; empty if there is none. */
+        final Map<String, String> pending = new TreeMap<>();
+
+        AppliedWrites pendingTurn;
 
         Partition copy() {
             var copy = new Partition();
@@ -56,6 +71,10 @@ final class SimulatedNode {
             copy.timestampMillis = timestampMillis;
             copy.binlog.addAll(binlog);
             copy.rows.putAll(rows);
+            copy.fence = fence;
+            copy.locked.addAll(locked);
+            copy.pending.putAll(pending);
+            copy.pendingTurn = pendingTurn;
             return copy;
         }
 
@@ -70,11 +89,19 @@ final class SimulatedNode {
     private final TreeMap<String, Table> tables = new TreeMap<>();
     private long epoch = 1;
     private long term = 1;
+    private long turns;
+
+    /** The time at which a partition applies a write set that a reader waits for. */
+    LongSupplier clock = () -> 0;
+
+    /** A bug of the node: reads do not wait for locks, and do not report them. */
+    boolean hidesLocks;
 
     SimulatedNode copy() {
         var copy = new SimulatedNode();
         copy.epoch = epoch;
         copy.term = term;
+        copy.turns = turns;
         tables.forEach((name, table) -> copy.tables.put(
                 name,
                 new Table(
@@ -129,6 +156,68 @@ final class SimulatedNode {
         partition.append(millis, StoredChanges.newBuilder().addChanges(change));
     }
 
+    /** The key's value in its partition, after any write set that has locked the key. */
+    String read(String table, String key, long millis) {
+        var partition = partitionOf(table, key);
+        if (partition.locked.contains(key)) {
+            release(partition, millis);
+        }
+        return partition.rows.get(key);
+    }
+
+    /** Locks the keys, and commits a turn. The partitions get their write sets later. */
+    void commit(String table, Map<String, String> writes, long millis) {
+        var partitions = writes.keySet().stream().map(key -> partitionOf(table, key)).distinct().toList();
+        partitions.forEach(partition -> release(partition, millis));
+        var turn = nextTurn();
+        writes.forEach((key, value) -> {
+            partitionOf(table, key).locked.add(key);
+            partitionOf(table, key).pending.put(key, value);
+        });
+        for (Partition partition : partitions) {
+            partition.fence = turn;
+            partition.pendingTurn = AppliedWrites.newBuilder()
+                    .setTurn(turn)
+                    .setTimestampMillis(millis)
+                    .setPartitions(partitions.size())
+                    .setChanges(partition.pending.size())
+                    .build();
+            partition.append(millis, StoredChanges.newBuilder());
+        }
+    }
+
+    private Turn nextTurn() {
+        return Turn.newBuilder().setTerm(term).setCounter(++turns).build();
+    }
+
+    /** The partition of this key applies its write set, if it has locks. */
+    void deliver(String table, String key, long millis) {
+        release(partitionOf(table, key), millis);
+    }
+
+    /** The coordinator is replaced, and the write set of this key's partition is lost. */
+    void loseWriteSet(String table, String key, long millis) {
+        partitionOf(table, key).pending.clear();
+        deliver(table, key, millis);
+    }
+
+    private void release(Partition partition, long millis) {
+        if (partition.locked.isEmpty()) {
+            return;
+        }
+        var entry = StoredChanges.newBuilder();
+        partition.pending.forEach((key, value) -> entry.setAppliedWrites(partition.pendingTurn)
+                .addChangesBuilder()
+                .setKind(Change.Kind.SET)
+                .setKey(ByteString.copyFromUtf8(key))
+                .setValue(ByteString.copyFromUtf8(value)));
+        partition.rows.putAll(partition.pending);
+        partition.pending.clear();
+        partition.locked.clear();
+        partition.fence = nextTurn();
+        partition.append(millis, entry);
+    }
+
     /** A bug of the node: the store has a write that the binlog does not show. */
     void writeOnlyToStore(String table, String key, String value) {
         partitionOf(table, key).rows.put(key, value);
@@ -151,6 +240,7 @@ final class SimulatedNode {
         if (half < KeyHash.SLOTS / MAX_PARTITIONS) {
             return false;
         }
+        release(parent, millis);
         var entry = StoredChanges.newBuilder();
         entry.getSplitBuilder().setChild(all.size());
         parent.append(millis, entry);
@@ -205,7 +295,7 @@ final class SimulatedNode {
         return topology.build();
     }
 
-    List<BackupRecord> read(ReadPartitionRequest request) {
+    synchronized List<BackupRecord> read(ReadPartitionRequest request) {
         var table = tables.get(request.getTable());
         if (table == null || request.getPartition() >= table.partitions().size()) {
             throw new AittaException.Rejected(
@@ -245,6 +335,9 @@ final class SimulatedNode {
 
     /** A page has up to three entries. */
     private ChangesReply changes(Partition partition, Query.Changes query) {
+        if (query.longPoll()) {
+            release(partition, clock.getAsLong());
+        }
         if (query.after() < partition.keptAfter) {
             return new ChangesReply.Kept(partition.keptAfter, partition.index, partition.slots);
         }
@@ -253,6 +346,6 @@ final class SimulatedNode {
                 .filter(entry -> entry.index() > query.after() && entry.index() <= to)
                 .toList();
         return new ChangesReply.Page(
-                new ChangeLog.Changes(entries, to), partition.index, term, partition.timestampMillis, partition.slots);
+                new ChangeLog.Changes(entries, to), partition.index, term, partition.timestampMillis, partition.slots, partition.fence, !hidesLocks && !partition.locked.isEmpty());
     }
 }

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads one partition for a backup, as of the log index at which the primary serves the first read. That includes all
- * writes that were acknowledged before. Given the position of an earlier backup, it reads only the changes since then.
+ * writes that were acknowledged before, with the help of a {@link LockBarrier}. Given the position of an earlier backup, it reads only the changes since then.
  * If the binlog no longer has all those changes, or the position belongs to another history, it scans the whole
  * partition from one snapshot instead. If changes are removed from the binlog during the read, it fails with
  * SCAN_EXPIRED. It keeps no state between streams: a stream that ends early tells the client where to continue.
@@ -55,6 +55,9 @@ final class PartitionReader {
     private final Selection selection;
     /** A node of release 0.2.0 would reject the client's next request if its position had a fingerprint. */
     private final boolean sendsFingerprints;
+
+    /** Whether the read must still wait for transactions across partitions. */
+    private boolean needsBarrier;
 
     private final boolean isOfOneKey;
     private final WatchEvents.Form form;
@@ -110,6 +113,7 @@ final class PartitionReader {
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
         this.sendsFingerprints = Feature.POSITION_FINGERPRINTS.isEnabledAt(clusterVersion);
         this.isOfOneKey = !key.isEmpty();
+        this.needsBarrier = Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clusterVersion);
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -163,8 +167,23 @@ final class PartitionReader {
             if (!(reply instanceof ChangesReply.Page page)) {
                 return scanInstead();
             }
+            if (needsBarrier && page.isLocked()) {
+                needsBarrier = false;
+                return barrier().after(page).thenCompose(passed -> changes());
+            }
             return position == null ? addFirstChanges(page) : addChanges(page);
         });
+    }
+
+    private LockBarrier barrier() {
+        return new LockBarrier(partitions, partition, System.nanoTime() + recordNanos);
+    }
+
+    private void setNewestTurn(ChangesReply.Page page) {
+        needsBarrier = false;
+        if (page.hasFence()) {
+            end.setNewestTurn(WatchEvents.numberOf(page.fence())).setLocked(page.isLocked());
+        }
     }
 
     /** The reply is never a rejection: the stage fails instead. */
@@ -193,6 +212,7 @@ final class PartitionReader {
     /** Begins the stream of changes, or scans the partition if the earlier position belongs to another history. */
     private CompletionStage<Void> addFirstChanges(ChangesReply.Page page) {
         setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
+        setNewestTurn(page);
         untilIndex = untilIndex == 0 ? page.index() : untilIndex;
         return isOfThisHistory(earlier.get(), page).thenCompose(isSame -> {
             if (!isSame) {
@@ -337,6 +357,9 @@ final class PartitionReader {
     }
 
     private CompletionStage<Void> scan() {
+        if (needsBarrier) {
+            return barrier().pass().thenAccept(this::setNewestTurn).thenCompose(passed -> scan());
+        }
         var query = new ScanQuery(selection, null, next, RECORD_ROWS, recordBytes(), false, snapshot, false, true);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)

@@ -1,5 +1,9 @@
 package io.aitta.api.watch;
 
+import io.aitta.proto.v1.TurnNumber;
+import io.aitta.proto.v1.EventTurn;
+import io.aitta.proto.record.v1.AppliedWrites;
+import io.aitta.proto.record.v1.Turn;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.space.KeyspaceEvent;
@@ -39,6 +43,8 @@ final class WatchEvents {
         var response = WatchResponse.newBuilder();
         long bytes = 0;
         for (var entry : entries) {
+            var writes = entry.changes().getAppliedWrites();
+            int leftOfTurn = form == Form.ELEMENTS ? 0 : writes.getChanges();
             for (var change : entry.changes().getChangesList()) {
                 long size = change.getSerializedSize();
                 if (bytes > 0 && bytes + size > RESPONSE_BYTES) {
@@ -46,12 +52,25 @@ final class WatchEvents {
                     response.clear();
                     bytes = 0;
                 }
-                response.addEvents(event(partition, entry.index(), entry.changes(), change, form));
+                var event = event(partition, entry.index(), entry.changes(), change, form);
+                response.addEvents(leftOfTurn-- > 0 ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
                 bytes += size;
             }
         }
         responses.add(response.build());
         return responses;
+    }
+
+    static TurnNumber numberOf(Turn turn) {
+        return TurnNumber.newBuilder().setTerm(turn.getTerm()).setCounter(turn.getCounter()).build();
+    }
+
+    private static EventTurn turnOf(AppliedWrites writes) {
+        return EventTurn.newBuilder()
+                .setNumber(numberOf(writes.getTurn()))
+                .setPartitions(writes.getPartitions())
+                .setTimestampMillis(writes.getTimestampMillis())
+                .build();
     }
 
     private static Event event(int partition, long index, StoredChanges entry, Change change, Form form) {

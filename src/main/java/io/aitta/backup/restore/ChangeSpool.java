@@ -1,5 +1,6 @@
 package io.aitta.backup.restore;
 
+import java.util.function.Predicate;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
@@ -42,6 +43,9 @@ final class ChangeSpool {
     private long events;
     private long bytes;
 
+    /** The changes that {@link #read} returns. */
+    private Predicate<Event> isKept = change -> true;
+
     /** @param newFile returns an unused path in the temporary directory */
     ChangeSpool(SlotRange slots, Supplier<Path> newFile) {
         this.slots = slots;
@@ -69,6 +73,11 @@ final class ChangeSpool {
             throw ScratchDirectory.unusable(e.toString(), e);
         }
         events += changes.size();
+    }
+
+    /** Makes later reads skip the other changes. */
+    void keepOnly(Predicate<Event> wanted) {
+        isKept = wanted;
     }
 
     private void cutAt(int slot) {
@@ -126,7 +135,7 @@ final class ChangeSpool {
                     read += changes.size();
                     progress.accept(in.getCount() - reported);
                     reported = in.getCount();
-                    frame = changes.iterator();
+                    frame = changes.stream().filter(isKept).iterator();
                 }
                 return frame.next();
             }

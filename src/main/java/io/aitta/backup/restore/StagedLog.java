@@ -49,7 +49,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A child's binlog continues the log indexes of its parent, so the indexes of a slot's changes increase across all
  * splits. The changes that a file of the backup lacks are therefore the changes in the file's slots with a higher index
  * than the file's last index. Whether the log has all of them is decided by indexes and batch numbers, and not by
- * any clock. A clock only matters near the end of a restore to a point in time: see {@link TimeCut}.
+ * any clock. A clock only matters near the end of a restore to a point in time: see {@link TimeCut}. The
+ * changes end where no transaction across partitions is divided: see {@link TransactionCut}.
  */
 final class StagedLog implements Closeable {
     /** Receives the number of batches that were read so far, and the number that may have to be read in total. */
@@ -98,6 +99,7 @@ final class StagedLog implements Closeable {
         private Optional<ForkCheck> forkCheck = Optional.empty();
 
         private final Map<Integer, TimeCut> cuts = new HashMap<>();
+        private final TransactionCut transactions = new TransactionCut();
 
         /** The time before which the staged changes are complete, by the clock of the batch that has them. */
         private long completeUntil = backup.startedMillis();
@@ -131,7 +133,9 @@ final class StagedLog implements Closeable {
         /** The files and changes from which the table's rows follow. */
         List<ChangeReplay.Part> parts() {
             var replays = new ArrayList<ChangeReplay.Part>();
+            var cut = transactions.end();
             for (Part part : parts.values()) {
+                part.changes().keepOnly(cut::includes);
                 var full = part.file().map(file -> new BackupFile(backup.directory(), inBackup.orElseThrow(), file));
                 for (SlotRange slots : part.changes().parts()) {
                     replays.add(new ChangeReplay.Part(
@@ -193,10 +197,15 @@ final class StagedLog implements Closeable {
                         : SlotRange.ofKey(change.getKey().toByteArray());
                 for (Part part : parts.subMap(parts.floorKey(slots.first()), true, slots.last(), true)
                         .values()) {
-                    if (part.file().map(file -> lacks(file, change, stream)).orElse(true)
-                            && isBeforeEnd(header, stream, change)) {
+                    if (!part.file().map(file -> lacks(file, change, stream)).orElse(true)) {
+                        continue;
+                    }
+                    if (isBeforeEnd(header, stream, change)) {
+                        transactions.include(change);
                         byPart.computeIfAbsent(part.changes(), spool -> new ArrayList<>())
                                 .add(change);
+                    } else {
+                        transactions.exclude(change);
                     }
                 }
             }
@@ -234,6 +243,12 @@ final class StagedLog implements Closeable {
                     && time.period().hasBatch(header.sequence())
                     && completeUntil >= time.millis();
             forkCheck.ifPresent(check -> check.advance(header, logged));
+            for (Stream stream : header.streams()) {
+                if (stream.table().equals(logged.name())) {
+                    stream.splits().forEach((child, index) -> transactions.split(stream.partition(), child, index));
+                }
+            }
+            transactions.endBatch(!header.behind().containsKey(logged.name()));
         }
     }
 
@@ -480,6 +495,11 @@ final class StagedLog implements Closeable {
             if (!table.hasReachedTime) {
                 checkComplete(table, warnings);
             }
+            if (table.transactions.brokenTurns() > 0) {
+                warnings.accept("table '" + table.definition.name() + "' may have parts of transactions: the log has "
+                        + table.transactions.brokenTurns() + " turns in only some of their partitions. The cluster has"
+                        + " lost the rest in a forced recovery, or release 0.2.0 has made backup " + backup.number());
+            }
         }
         boolean isCutShort = end instanceof LogEnd.AtBatch
                 && end.lastBatch() > startBatch()
@@ -540,8 +560,9 @@ final class StagedLog implements Closeable {
         }
         long wanted = end instanceof LogEnd.AtTime time ? time.millis() : Long.MAX_VALUE;
         return selected.values().stream()
-                .filter(table -> !table.hasReachedTime)
-                .mapToLong(table -> table.completeUntil)
+                .mapToLong(table -> Math.min(
+                        table.hasReachedTime ? wanted : table.completeUntil,
+                        table.transactions.end().completeUntilMillis()))
                 .reduce(wanted, Math::min);
     }
 

@@ -7,7 +7,11 @@ import io.aitta.proto.v1.Event;
 /**
  * Divides the changes of one partition at a point in time. The order of the changes is that of the log, and the result
  * is always a prefix of it. A change's timestamp is only a label, which may be wrong. So it is believed only if it fits
- * the {@link Window} in which the backup has seen the change happen. Not thread-safe.
+ * the {@link Window} in which the backup has seen the change happen.
+ *
+ * <p>A transaction across partitions counts at the time of its turn, which is the same in all partitions, although they
+ * apply it a little later. It is the one exception to the prefix: it may follow writes from after the wanted time. Those
+ * were made while its keys were locked, so they are writes to other keys. Not thread-safe.
  */
 final class TimeCut {
     enum Side {
@@ -31,13 +35,26 @@ final class TimeCut {
     private final long untilMillis;
     private boolean isClosed;
 
+    /** Whether a turn was after the wanted time, so that all later turns are too. */
+    private boolean hasExcludedTurn;
+
     TimeCut(long untilMillis) {
         this.untilMillis = untilMillis;
     }
 
     /** Judges the partition's next change. */
     Side next(Event change, Window window) {
+        if (change.hasTurn()) {
+            long millis = change.getTurn().getTimestampMillis();
+            // A turn whose time is not plausible counts at the time of its log entry, like any other change.
+            if (window.fits(millis)) {
+                hasExcludedTurn |= millis > untilMillis;
+                isClosed |= hasExcludedTurn;
+                return hasExcludedTurn ? Side.AFTER : Side.BEFORE;
+            }
+        }
         Side side = sideOf(change.getTimestampMillis(), window);
+        hasExcludedTurn |= change.hasTurn() && side == Side.AFTER;
         if (isClosed && side == Side.BEFORE) {
             return Side.UNKNOWN;
         }

@@ -1,5 +1,13 @@
 package io.aitta.cli.keys;
 
+import io.aitta.config.Directories;
+import io.aitta.transfer.Turns;
+import io.aitta.transfer.TurnProbe;
+import io.aitta.transfer.Checkpoint;
+import io.aitta.proto.v1.Partition;
+import io.aitta.backup.restore.RowsAtCut;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.BackupException;
 import com.google.protobuf.ByteString;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
@@ -47,6 +55,9 @@ import picocli.CommandLine.Option;
             "A collection has one or more rows with its type, the offset of the row's first element, and an array "
                     + "of elements as the value. Each collection is read as of one later point in time. With "
                     + "--consistency eventual, a large one is read in pages while it may change.",
+            "If the table has had transactions across partitions, the export has all or nothing of each. It then "
+                    + "first copies the whole table into the directory FILE.aitta-copy, or into Java's temporary directory. "
+                    + "--tag and --consistency eventual do without that.",
             "FILE.progress records the progress, and --resume continues from there after an "
                     + "interruption. Until the export is complete, its last row is cut off, so 'import' rejects it.",
             "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types into that database "
@@ -147,7 +158,9 @@ final class ExportCommand extends CliCommand {
                     .scanPage(range(), ScanOptions.DEFAULT.relaxed().keysOnly().limit(1), ByteString.EMPTY)
                     .await();
         }
-        return ExportFile.begin(path, format, description);
+        var file = ExportFile.begin(path, format, description);
+        deleteIfExists(copyDirectory());
+        return file;
     }
 
     /**
@@ -165,15 +178,66 @@ final class ExportCommand extends CliCommand {
         return ExitStatus.DONE;
     }
 
-    private int run(ExportFile file) throws IOException {
+    private Path copyDirectory() {
+        return transfer.path().resolveSibling(transfer.path().getFileName() + ".aitta-copy");
+    }
+
+    private static void deleteIfExists(Path directory) throws IOException {
+        if (Files.exists(directory)) {
+            Directories.delete(directory);
+        }
+    }
+
+    /** Whether a scan could show a part of a transaction across partitions, and the user has not accepted that. */
+    private boolean needsCut() {
+        if (tag != null || reads.isEventual()) {
+            return false;
+        }
+        var partitions = TransferMixin.topologyOf(this).getPartitionsList().stream()
+                .filter(partition -> partition.getTable().equals(settings().table()))
+                .map(Partition::getPartition)
+                .toList();
+        return partitions.size() > 1
+                && !TurnProbe.newestTurn(client(), settings().table(), partitions).equals(Turns.NONE);
+    }
+
+    private void readRows(Checkpoint.State from, Pump<Object> pump) throws IOException {
+        boolean hasBegun = from.cursor().length > 0;
+        if (hasBegun ? !Files.exists(copyDirectory()) : !needsCut()) {
+            scan().read(from, pump);
+            if (needsCut()) {
+                throw CommandException.rejected("the table has had its first transaction across partitions during the"
+                        + " export, so the rows may show a part of it. Start the export again, with --overwrite for a file");
+            }
+            return;
+        }
+        Path directory = transfer.isPipe() ? Files.createTempDirectory("aitta-export-") : copyDirectory();
+        var start = Values.utf8(prefix == null ? "" : prefix);
+        var source = BackupSource.of(client(), settings().timeout());
+        try {
+            new RowsAtCut(source, settings().table(), directory, key -> key.startsWith(start), this::warn).read(from, pump);
+        } catch (BackupException e) {
+            throw CommandException.rejected("the export's copy of the table in " + Text.quote(directory.toString())
+                    + " has failed: " + e.getMessage());
+        } finally {
+            if (transfer.isPipe()) {
+                Directories.delete(directory);
+            }
+        }
+    }
+
+    private TableRows scan() {
         AittaTable table = reads.applyTo(table());
         KeyRange range = range();
-        progress.start();
         var snapshots = new KeySnapshots(client(), settings().table(), () -> TransferMixin.topologyOf(this));
-        var source = new TableRows(
+        return new TableRows(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor),
                 command -> table.execute(command).await(),
                 reads.isEventual() ? Optional.empty() : Optional.of(snapshots));
+    }
+
+    private int run(ExportFile file) throws IOException {
+        progress.start();
         var pump = new Pump<>(file, file.checkpoint(), failure -> false, totals -> {
             // Redrawing the progress would erase rows that go to the same terminal.
             if (!transfer.isPipe() || !io().terminal()) {
@@ -181,7 +245,10 @@ final class ExportCommand extends CliCommand {
             }
         });
         try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
-            boolean complete = pump.run(source);
+            boolean complete = pump.run(this::readRows);
+            if (complete && !transfer.isPipe()) {
+                deleteIfExists(copyDirectory());
+            }
             progress.finish(pump.totals().rows(), file.bytes());
             report(new Result(pump.totals().rows(), file.bytes(), complete));
             return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;

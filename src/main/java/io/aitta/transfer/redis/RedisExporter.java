@@ -1,5 +1,8 @@
 package io.aitta.transfer.redis;
 
+import io.aitta.transfer.TurnProbe;
+import com.google.common.collect.Maps;
+import io.aitta.transfer.TableFollower;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Lists;
@@ -35,7 +38,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -53,6 +55,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Copies a table into a database of Redis, and keeps it up to date. Each partition is copied from one snapshot. Then, in
  * rounds, the entries of its binlog after that snapshot are translated into commands ({@link RedisEdits}).
+ * {@link TableFollower} keeps transactions across partitions whole.
  *
  * <p>A key becomes <em>outdated</em> if one of its changes cannot be translated into a command, or if Redis has expired
  * the key before a change that extends its time to live. Such a key is copied again, as of a later log index, and the
@@ -161,6 +164,8 @@ public final class RedisExporter {
 
     /** The outdated keys that were copied before the current round, with the log index of the copy. */
     private final Map<ByteString, Long> copiedAt = new HashMap<>();
+
+    private final TableFollower follower = new TableFollower(new CopyInRedis(), RedisDatabase.BATCH_BYTES);
 
     // These three belong to the current connection to Redis. The state is null until the first connection has
     // succeeded.
@@ -305,10 +310,10 @@ public final class RedisExporter {
     private void copyAll() throws IOException {
         while (!state().hasAllSlots()) {
             copyNextPartition();
-            if (state().follows()) {
+            if (needsChanges()) {
                 // Follow the partitions copied so far, so that their binlogs need not reach back to the start of the
                 // copy.
-                followAll();
+                follower.catchUp();
             }
             redis.checkServer();
             retries = 0;
@@ -365,8 +370,12 @@ public final class RedisExporter {
         roundNanos = host.nanos();
         long rowsBefore = state().rows();
         copyOutdatedKeys();
-        if (state().follows()) {
-            followAll();
+        if (!needsChanges() && state().positions().size() > 1) {
+            // The first transaction across partitions may have come after a partition was copied.
+            follower.see(TurnProbe.newestTurn(client, table, state().positions().keySet()));
+        }
+        if (needsChanges()) {
+            follower.catchUp();
         }
         redis.markUpToDate(copiedAt.keySet());
         copiedAt.clear();
@@ -486,6 +495,7 @@ public final class RedisExporter {
         try (var stream = client.readPartition(request(partition).build())) {
             end = receiveSnapshot(stream);
         }
+        follower.see(end.getNewestTurn());
         var next = state().afterCopy(partition, end, writeSnapshot((key, reason) -> {}));
         snapshot.clear();
         redis.commit(next);
@@ -602,54 +612,55 @@ public final class RedisExporter {
 
     // ---- changes ------------------------------------------------------------------------------------------------
 
-    /**
-     * Applies all changes that were written before this call, in the partitions that have been copied and in any
-     * children that were split off them.
-     */
-    private void followAll() throws IOException {
-        var partitions = new ArrayDeque<>(state().positions().keySet());
-        while (!partitions.isEmpty()) {
-            int partition = partitions.remove();
-            long untilIndex = 0;
-            BinlogCursor.Advanced read;
-            do {
-                read = followSome(partition, untilIndex);
-                partitions.addAll(read.splits().keySet());
-                untilIndex = untilIndex == 0 ? read.headIndex() : untilIndex;
-                if (read.isCutOff() && state().hasAllSlots()) {
-                    listener.followed(state().rows(), lag());
-                }
-            } while (read.end().index() < untilIndex);
-        }
+    /** Whether the export reads the binlogs. A single copy needs them only to complete transactions across partitions. */
+    private boolean needsChanges() {
+        return state().follows() || follower.hasSeenTurns();
     }
 
-    /** Applies the next batch of a partition's changes, which consists of whole log entries. */
-    private BinlogCursor.Advanced followSome(int partition, long untilIndex) throws IOException {
-        var cursor = state().cursorOf(partition);
-        var request = cursor.request(RedisDatabase.BATCH_BYTES)
-                .setUntilIndex(untilIndex)
-                .setWithCommands(true);
-        var changes = new ArrayList<Event>();
-        BinlogCursor.Outcome outcome;
-        try (var stream = client.readPartition(request.build())) {
-            outcome = cursor.read(() -> next(stream), events -> {
-                changes.addAll(events.getEventsList());
-                bytes += events.getSerializedSize();
-            });
+    /** The partitions that have been copied, and any children that were split off them. */
+    private final class CopyInRedis implements TableFollower.Copy {
+        @Override
+        public Map<Integer, Long> indexes() {
+            return Maps.transformValues(state().positions(), BinlogCursor.Position::index);
         }
-        if (!(outcome instanceof BinlogCursor.Advanced read)) {
-            throw outcome instanceof BinlogCursor.Lost lost ? changesLost(partition, lost) : tableReplaced();
+
+        @Override
+        public TableFollower.Read read(int partition, long maxBytes, long untilIndex) throws IOException {
+            var cursor = state().cursorOf(partition);
+            var request = cursor.request(maxBytes).setUntilIndex(untilIndex).setWithCommands(true);
+            var changes = new ArrayList<Event>();
+            BinlogCursor.Outcome outcome;
+            try (var stream = client.readPartition(request.build())) {
+                outcome = cursor.read(() -> next(stream), events -> changes.addAll(events.getEventsList()));
+            }
+            if (!(outcome instanceof BinlogCursor.Advanced read)) {
+                throw outcome instanceof BinlogCursor.Lost lost ? changesLost(partition, lost) : tableReplaced();
+            }
+            return new TableFollower.Read(partition, read, changes);
         }
-        var next = state().afterChanges(partition, read, changes.size());
-        if (!next.equals(state)) {
+
+        @Override
+        public void apply(List<TableFollower.Read> reads) throws IOException {
+            var next = state();
+            var changes = new ArrayList<Event>();
+            for (var read : reads) {
+                next = next.afterChanges(read.partition(), read.result(), read.changes().size());
+                changes.addAll(read.changes());
+            }
+            if (next.equals(state)) {
+                return;
+            }
             if (!changes.stream().allMatch(RedisExporter::isExpiry)) {
                 writtenNanos = host.nanos();
             }
             RedisEdits.of(deleteRanges(changes), lists).forEach(redis::add);
             redis.commit(next).keySet().forEach(copiedAt::remove);
             state = next;
+            bytes += changes.stream().mapToLong(Event::getSerializedSize).sum();
+            if (next.follows() && next.hasAllSlots() && reads.stream().anyMatch(read -> read.result().isCutOff())) {
+                listener.followed(next.rows(), lag());
+            }
         }
-        return read;
     }
 
     private TransferFailure changesLost(int partition, BinlogCursor.Lost lost) {

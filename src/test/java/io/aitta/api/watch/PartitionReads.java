@@ -1,5 +1,6 @@
 package io.aitta.api.watch;
 
+import java.util.concurrent.TimeUnit;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -14,7 +15,7 @@ public final class PartitionReads {
 
     /** @param partitions must respond at once */
     public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
-        var reader = new PartitionReader(partitions, id, request, Release.CURRENT.maxVersion(), 0);
+        var reader = new PartitionReader(partitions, id, request, Release.CURRENT.maxVersion(), TimeUnit.HOURS.toNanos(1));
         var records = new ArrayList<BackupRecord>();
         do {
             records.add(reader.next().toCompletableFuture().join().orElseThrow());

@@ -51,7 +51,7 @@ public final class ChangeLog {
             if (span.equals(KeySpan.ALL)) {
                 return this;
             }
-            var inSpan = changes.toBuilder().clearChanges();
+            var inSpan = changes.toBuilder().clearChanges().clearAppliedWrites();
             for (var change : changes.getChangesList()) {
                 if (change.getKind() == Change.Kind.RANGE_DELETED) {
                     var part = new KeySpan(change.getKey(), change.getTo()).intersection(span);
@@ -128,6 +128,14 @@ public final class ChangeLog {
             changes.setTimestampMillis(effects.getTimestampMillis()).addAllChanges(EffectsCodec.forWatchers(effects));
             if (effects.hasSplit()) {
                 changes.setSplit(effects.getSplit());
+            }
+            if (effects.hasAppliedWrites()) {
+                var writes = effects.getAppliedWrites();
+                long visible = effects.getChangesList().stream()
+                        .limit(writes.getChanges())
+                        .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)
+                        .count();
+                changes.setAppliedWrites(writes.toBuilder().setChanges((int) visible));
             }
         }
         return new Changed(entry.index().value(), changes.build());

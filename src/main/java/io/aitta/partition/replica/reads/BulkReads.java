@@ -292,8 +292,9 @@ public final class BulkReads implements BulkReader {
                 ? Optional.<ChangeLog.Changes>empty()
                 : replica.changes().changes(query.after(), upTo, query.span(), Math.min(query.maxBytes(), MAX_BYTES));
         if (found.isPresent()) {
+            var locks = upTo.getLocks();
             return new ChangesReply.Page(
-                    found.get(), index, upTo.getAppliedTerm(), upTo.getTimestampMillis(), SlotRanges.of(upTo));
+                    found.get(), index, upTo.getAppliedTerm(), upTo.getTimestampMillis(), SlotRanges.of(upTo), locks.getTurn(), locks.getAll() || locks.getKeysCount() > 0);
         }
         long keptAfter = replica.changes().keptAfter();
         var now = replica.store().applyState();

@@ -122,6 +122,9 @@ final class ResponseCodec {
                     .setTimestampMillis(page.timestampMillis())
                     .setSlots(SlotRanges.encode(page.slots()));
         } else if (reply instanceof ChangesReply.Page page) {
+            if (page.hasFence()) {
+                result.setFence(page.fence()).setLocked(page.isLocked());
+            }
             return result.setChanges(encode(page.changes()))
                     .setIndex(page.index())
                     .setTerm(page.term())
@@ -162,7 +165,7 @@ final class ResponseCodec {
                         slots);
             case CHANGES ->
                 new ChangesReply.Page(
-                        decode(result.getChanges()), index, result.getTerm(), result.getTimestampMillis(), slots);
+                        decode(result.getChanges()), index, result.getTerm(), result.getTimestampMillis(), slots, result.getFence(), result.getLocked());
             case SEARCH -> new SearchReply.Answered(result.getSearch());
             case KEPT_AFTER -> new ChangesReply.Kept(result.getKeptAfter(), index, slots);
             case ESTIMATE ->

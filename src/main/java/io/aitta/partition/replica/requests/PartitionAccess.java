@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.requests;
 
+import io.aitta.proto.record.v1.Turn;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -474,9 +475,27 @@ public interface PartitionAccess {
          * @param timestampMillis the timestamp that the primary gave the newest write up to that index, in Unix
          *     milliseconds
          * @param slots the slots that the partition owned at that index
+         * @param fence the newest turn of the table's coordinator at that index; the default instance if there was none
+         * @param isLocked whether that turn held locks
          */
-        record Page(ChangeLog.Changes changes, long index, long term, long timestampMillis, SlotRange slots)
-                implements ChangesReply {}
+        record Page(
+                ChangeLog.Changes changes,
+                long index,
+                long term,
+                long timestampMillis,
+                SlotRange slots,
+                Turn fence,
+                boolean isLocked)
+                implements ChangesReply {
+            /** A page of a partition that no transaction across partitions has reached. */
+            public Page(ChangeLog.Changes changes, long index, long term, long timestampMillis, SlotRange slots) {
+                this(changes, index, term, timestampMillis, slots, Turn.getDefaultInstance(), false);
+            }
+
+            public boolean hasFence() {
+                return !fence.equals(Turn.getDefaultInstance());
+            }
+        }
 
         /**
          * The response if the requested changes are no longer retained, or to {@link Query.Changes#INDEX_ONLY}: the

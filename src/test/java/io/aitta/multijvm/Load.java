@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
@@ -40,6 +41,7 @@ public final class Load implements AutoCloseable {
 
     private static final int CLIENTS = 4;
     private static final int PAIRS = 2;
+    private static final int BANK_CLIENTS = 2;
     /** One in this many operations of a client writes a new key. */
     private static final int ONCE_EVERY = 4;
     /** One in this many operations of a client increments a counter of the {@link Tally}. */
@@ -94,6 +96,7 @@ public final class Load implements AutoCloseable {
     private final Queue<String> failures = new ConcurrentLinkedQueue<>();
     private final Queue<Throwable> broken = new ConcurrentLinkedQueue<>();
     private final Tally tally = new Tally(told, failures::add);
+    private Optional<Bank> bank = Optional.empty();
     private final List<Pair> pairs = new ArrayList<>();
     private final List<RedisMixClient> redisMixClients = new ArrayList<>();
     private final List<Worker> workers = new ArrayList<>();
@@ -187,12 +190,21 @@ public final class Load implements AutoCloseable {
                 .begin();
     }
 
+    /** Adds the clients of a {@link Bank}, whose transactions cross partitions. Returns when they have succeeded. */
+    Load withTransactions(Random random) {
+        bank = Optional.of(new Bank(failures::add));
+        for (int i = 0; i < BANK_CLIENTS; i++) {
+            add("bank-" + i, bank.get().client(table(), new Random(random.nextLong())));
+        }
+        return begin(4);
+    }
+
     private Load begin() {
         return begin(PROGRESS_OPERATIONS);
     }
 
     private Load begin(int operations) {
-        workers.forEach(worker -> worker.thread.start());
+        workers.stream().map(worker -> worker.thread).filter(thread -> thread.getState() == Thread.State.NEW).forEach(Thread::start);
         try {
             awaitProgress(operations);
         } catch (AssertionError stuck) {
@@ -334,6 +346,7 @@ public final class Load implements AutoCloseable {
                 this::findEveryAcknowledged,
                 () -> assertThat(isAccepted).as(result.toString()).isTrue(),
                 () -> tally.verify(keys),
+                () -> bank.ifPresent(used -> used.verify(keys)),
                 () -> assertThat(pairs.stream().flatMap(pair -> pair.wrong().stream()))
                         .as("what nobody may see at its level")
                         .isEmpty(),
@@ -379,7 +392,7 @@ public final class Load implements AutoCloseable {
                 .orElseThrow();
         return served() + " operations served, " + failures.size() + " not, "
                 + history.calls().size()
-                + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; " + watcher
+                + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; " + bank.map(used -> used + "; ").orElse("") + watcher
                 + "; the slowest took " + TimeUnit.NANOSECONDS.toMillis(slowest) + " ms";
     }
 

@@ -44,7 +44,7 @@ final class WatchEvents {
         long bytes = 0;
         for (var entry : entries) {
             var writes = entry.changes().getAppliedWrites();
-            int leftOfTurn = form == Form.ELEMENTS ? 0 : writes.getChanges();
+            int position = 0;
             for (var change : entry.changes().getChangesList()) {
                 long size = change.getSerializedSize();
                 if (bytes > 0 && bytes + size > RESPONSE_BYTES) {
@@ -53,7 +53,9 @@ final class WatchEvents {
                     bytes = 0;
                 }
                 var event = event(partition, entry.index(), entry.changes(), change, form);
-                response.addEvents(leftOfTurn-- > 0 ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
+                int inTurn = position++ - writes.getFirstChange();
+                boolean hasTurn = form != Form.ELEMENTS && inTurn >= 0 && inTurn < writes.getChanges();
+                response.addEvents(hasTurn ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
                 bytes += size;
             }
         }

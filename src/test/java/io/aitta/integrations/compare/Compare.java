@@ -27,6 +27,8 @@ import picocli.CommandLine.Option;
             LargeCompare.class,
             RecoveryTrial.class,
             RestartsTrial.class,
+            TransactionsCompare.class,
+            ScalingCompare.class,
             DistanceCompare.class,
             RegionsTrial.class
         },

@@ -1,5 +1,7 @@
 package io.aitta.integrations.compare;
 
+import io.etcd.jetcd.api.Compare.CompareTarget;
+import io.etcd.jetcd.api.TxnResponse;
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
@@ -79,6 +81,33 @@ final class EtcdStore implements PlainStore, Closeable {
         var txn = TxnRequest.newBuilder();
         latest.forEach((key, value) -> txn.addSuccess(RequestOp.newBuilder().setRequestPut(put(key, value))));
         return stage(kv.txn(txn.build())).thenApply(response -> PlainStore.written(entries.size()));
+    }
+
+    /** Moves 1 from one account to another. etcd cannot add, so this reads both, and retries if either has changed. */
+    CompletionStage<Void> transfer(ByteString payer, ByteString payee) {
+        var read = TxnRequest.newBuilder();
+        List.of(payer, payee).forEach(key -> read.addSuccess(RequestOp.newBuilder().setRequestRange(range(key))));
+        return stage(kv.txn(read.build())).thenCompose(found -> transfer(payer, payee, read.getSuccessList(), found));
+    }
+
+    /** A failed attempt returns the current balances, so a retry costs one round trip. */
+    private CompletionStage<Void> transfer(ByteString payer, ByteString payee, List<RequestOp> reads, TxnResponse found) {
+        var write = TxnRequest.newBuilder().addAllFailure(reads);
+        addChange(write, payer, found.getResponses(0).getResponseRange(), -1);
+        addChange(write, payee, found.getResponses(1).getResponseRange(), 1);
+        return stage(kv.txn(write.build()))
+                .thenCompose(response -> response.getSucceeded()
+                        ? CompletableFuture.completedStage(null)
+                        : transfer(payer, payee, reads, response));
+    }
+
+    private static void addChange(TxnRequest.Builder write, ByteString key, RangeResponse found, long amount) {
+        long balance = value(found).map(value -> Long.parseLong(value.utf8())).orElse(0L);
+        write.addCompareBuilder()
+                .setKey(key)
+                .setTarget(CompareTarget.MOD)
+                .setModRevision(found.getKvsCount() == 0 ? 0 : found.getKvs(0).getModRevision());
+        write.addSuccessBuilder().setRequestPut(put(key, ByteString.copyFromUtf8(Long.toString(balance + amount))));
     }
 
     @Override

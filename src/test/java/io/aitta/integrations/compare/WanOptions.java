@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.time.LocalDate;
 import picocli.CommandLine.Option;
 
-/** What the measurements over a {@link Wan} have in common: options, loads, and the way to the docs. */
+/** What the measurements over a {@link Wan}, and those of transactions, have in common: options, loads, and the way to the docs. */
 final class WanOptions {
     static final int KEYS = 1_000;
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.binlog;
 
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -131,14 +132,19 @@ public final class ChangeLog {
             }
             if (effects.hasAppliedWrites()) {
                 var writes = effects.getAppliedWrites();
-                long visible = effects.getChangesList().stream()
-                        .limit(writes.getChanges())
-                        .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)
-                        .count();
-                changes.setAppliedWrites(writes.toBuilder().setChanges((int) visible));
+                changes.setAppliedWrites(writes.toBuilder()
+                        .setFirstChange(countVisible(effects, 0, writes.getFirstChange()))
+                        .setChanges(countVisible(effects, writes.getFirstChange(), writes.getChanges())));
             }
         }
         return new Changed(entry.index().value(), changes.build());
+    }
+
+    /** How many of some consecutive changes of an entry are among those for watchers. */
+    private static int countVisible(Effects effects, int first, int count) {
+        return (int) effects.getChangesList().subList(first, first + count).stream()
+                .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)
+                .count();
     }
 
     /** The index after which all entries are retained; {@link Long#MAX_VALUE} if there are none. */

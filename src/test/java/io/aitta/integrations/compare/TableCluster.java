@@ -1,0 +1,85 @@
+package io.aitta.integrations.compare;
+
+import io.aitta.Await;
+import io.aitta.cli.node.NodePlan;
+import io.aitta.client.AittaClient;
+import io.aitta.client.AittaTable;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DescribeTableRequest;
+import io.aitta.proto.v1.Role;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** Nodes of Aitta on this machine, whose processes can be measured and killed one by one, and a client. */
+final class TableCluster implements AutoCloseable {
+    private static final int REPLICAS = 3;
+
+    final Servers servers;
+    private final List<Process> processes = new ArrayList<>();
+    private final AittaClient client;
+
+    /** Closes the servers in the end, also if the start fails. */
+    TableCluster(Servers servers, Path launcher) throws IOException {
+        this.servers = servers;
+        try {
+            Path jdk = Path.of(System.getProperty("java.home"));
+            for (int node = 0; node < servers.nodes(); node++) {
+                processes.add(servers.start(servers.aittaCommand(node, servers.nodes(), launcher, jdk, javaOptions())));
+            }
+            IntStream.range(0, servers.nodes()).forEach(servers::awaitAitta);
+            var endpoints = IntStream.range(0, servers.nodes())
+                    .mapToObj(node -> NodePlan.HOST + ":" + servers.port(node, "grpc"))
+                    .toArray(String[]::new);
+            client = AittaClient.builder().endpoints(endpoints).deadline(Trial.TIMEOUT).build();
+        } catch (IOException | RuntimeException | AssertionError failure) {
+            servers.close();
+            throw failure;
+        }
+    }
+
+    static String javaOptions() {
+        return System.getenv().getOrDefault("AITTA_JAVA_OPTS", Deployment.JAVA_OPTIONS);
+    }
+
+    /** Returns when the table has served a transfer. */
+    AittaTable create(String name, int partitions) {
+        var request = CreateTableRequest.newBuilder().setName(name).setPartitions(partitions).setReplicas(REPLICAS);
+        client.admin().createTable(request.build());
+        var table = client.table(name);
+        Accounts.transfer(table, Accounts.HOT).toCompletableFuture().join();
+        return table;
+    }
+
+    /** The node that has the primary of a table's coordinator. */
+    int coordinatorOf(String table) {
+        var request = DescribeTableRequest.newBuilder().setName(table).build();
+        var primaries = new ArrayList<String>();
+        Await.until("the coordinator has a primary", Trial.TIMEOUT, () -> {
+            client.admin().describeTable(request).getTable().getCoordinator().getReplicasList().stream()
+                    .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
+                    .forEach(replica -> primaries.add(replica.getNode()));
+            return !primaries.isEmpty();
+        });
+        return Integer.parseInt(primaries.get(0).substring("n".length()));
+    }
+
+    void kill(int node) {
+        servers.kill(processes.get(node));
+    }
+
+    /** By node, the CPU time of its process so far. */
+    List<Duration> cpuTimes() {
+        return processes.stream().map(process -> process.info().totalCpuDuration().orElseThrow()).toList();
+    }
+
+    @Override
+    public void close() {
+        try (servers) {
+            client.close();
+        }
+    }
+}

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Nodes of Aitta on this machine, whose processes can be measured and killed one by one, and a client. */
@@ -33,7 +34,7 @@ final class TableCluster implements AutoCloseable {
             IntStream.range(0, servers.nodes()).forEach(servers::awaitAitta);
             var endpoints = IntStream.range(0, servers.nodes())
                     .mapToObj(node -> NodePlan.HOST + ":" + servers.port(node, "grpc"))
-                    .toArray(String[]::new);
+                    .collect(Collectors.joining(","));
             client = AittaClient.builder().endpoints(endpoints).deadline(Trial.TIMEOUT).build();
         } catch (IOException | RuntimeException | AssertionError failure) {
             servers.close();

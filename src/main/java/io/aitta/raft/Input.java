@@ -82,10 +82,16 @@ public sealed interface Input {
      * The majority is permanently lost: make {@code survivors}, which include this replica, the whole group, and start
      * an election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if
      * the survivors are exactly the current voters.
+     *
+     * @param after the new recovery epoch is later than that of this term too
      */
-    record Recover(List<NodeId> survivors) implements Input {
+    record Recover(List<NodeId> survivors, Term after) implements Input {
         public Recover {
             survivors = List.copyOf(survivors);
+        }
+
+        public Recover(List<NodeId> survivors) {
+            this(survivors, Term.ZERO);
         }
     }
 

@@ -168,7 +168,7 @@ public final class RaftNode {
         } else if (input instanceof Input.Forked forked) {
             election.forked(forked.isFavorite(), nowNanos);
         } else if (input instanceof Input.Recover recover) {
-            recover(recover.survivors(), ready, nowNanos);
+            recover(recover.survivors(), recover.after(), ready, nowNanos);
         } else if (input instanceof Input.SnapshotReady snapshot) {
             snapshotReady(snapshot, ready, nowNanos);
         } else if (input instanceof Input.StoreFlushed flushed) {
@@ -571,7 +571,7 @@ public final class RaftNode {
      * election follows in the next term, once this replica's lease promise has expired. It does not matter whether the
      * other nodes are reachable: the topology has dropped their replicas, so they will delete them.
      */
-    private void recover(List<NodeId> survivors, Ready ready, long now) {
+    private void recover(List<NodeId> survivors, Term after, Ready ready, long now) {
         var membership = state.membership();
         // A learner's snapshot may predate the entry that added it.
         boolean areKnown =
@@ -585,7 +585,7 @@ public final class RaftNode {
         } else {
             becomeSecondary(Optional.empty());
             election.scheduleAt(now);
-            var term = state.term().inNextRecoveryEpoch(state.log().lastTerm());
+            var term = (after.isNewerThan(state.term()) ? after : state.term()).inNextRecoveryEpoch(state.log().lastTerm());
             var forced = new Command.ChangeMembership(new Membership(survivors, List.of()));
             ready.events().add(ballot(term, Optional.of(self)));
             ready.events()

@@ -19,6 +19,10 @@ public record Term(long value) implements Comparable<Term> {
         }
     }
 
+    public static Term firstOfRecoveryEpoch(long recoveryEpoch) {
+        return new Term(recoveryEpoch * TERMS_OF_A_RECOVERY_EPOCH);
+    }
+
     public Term next() {
         return new Term(value + 1);
     }
@@ -38,7 +42,7 @@ public record Term(long value) implements Comparable<Term> {
         return recoveryEpoch() < other.recoveryEpoch();
     }
 
-    /** The number of forced recoveries before this term. */
+    /** At least the number of forced recoveries before this term. A recovery may skip epochs. */
     public long recoveryEpoch() {
         return value / TERMS_OF_A_RECOVERY_EPOCH;
     }

@@ -155,10 +155,11 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
     /**
      * Returns an empty Raft group on other nodes that takes the place of this one. Its terms are above all terms of this
      * one, so the table's partitions accept the turns of a replaced coordinator.
+     *
+     * @param table its table, {@linkplain TableInfo#afterReplacedCoordinator after} the replacement
      */
-    public PartitionInfo replacedOn(List<NodeId> voters) {
-        // One forced recovery of the old group may not have been reported.
-        Term first = term().inNextRecoveryEpoch(Term.ZERO).inNextRecoveryEpoch(Term.ZERO);
+    public PartitionInfo replacedOn(List<NodeId> voters, TableInfo table) {
+        Term first = Term.firstOfRecoveryEpoch(table.message().getRecoveries());
         var next = bootstrapped(id, voters).record.toBuilder();
         next.getPartitionBuilder().setTerm(first.value());
         return new PartitionInfo(next.build());

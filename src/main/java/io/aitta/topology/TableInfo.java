@@ -188,6 +188,11 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setRecoveries(table.getRecoveries() + 1));
     }
 
+    /** Counts a recovery, and skips one more, because a forced topology may have missed a recovery of the old group. */
+    public TableInfo afterReplacedCoordinator() {
+        return afterRecovery().afterRecovery();
+    }
+
     public TableInfo withReplicas(int replicas) {
         return with(table -> table.setReplicas(replicas));
     }

@@ -110,7 +110,10 @@ public abstract class BackupFixture extends SingleNodeFixture {
         @Override
         public Reading read(Table table, ReadPartitionRequest request) {
             int partition = request.getPartition();
-            readings.add(table.getName() + "/" + partition);
+            // A request for a single row only looks for the end of the log.
+            if (request.hasAfter() || request.getMaxBytes() != 1) {
+                readings.add(table.getName() + "/" + partition);
+            }
             beforeRead.accept(request);
             boolean isTrimmed = hasTrimmedChanges || table.getName().equals(trimmedTable);
             var reading = node.read(

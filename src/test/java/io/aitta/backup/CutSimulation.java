@@ -87,11 +87,11 @@ final class CutSimulation implements AutoCloseable {
         }
         committed.forEach((key, value) -> node.write(TABLE, key, value, world.clockMillis()));
         node.split(TABLE, account(), world.clockMillis());
+        ship();
         world.requests = request -> {
             act(random.nextInt(3));
             return request;
         };
-        ship();
         checkFullBackup();
         int restorableFrom = history.size();
         copy.begin();

@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
@@ -148,6 +149,7 @@ final class PartitionCommand extends CommandGroup {
             }
             if (!accepted) {
                 io().err().print(PartitionCommand.text(describePartition(table, partition)));
+                warnOfHalfTransactions();
                 String who = survivors.isEmpty() ? defaultSurvivor() : String.join(" and ", survivors);
                 confirm(
                         name + " would continue with only " + who + ". Are the other replicas lost for good?",
@@ -160,8 +162,20 @@ final class PartitionCommand extends CommandGroup {
                     .setPartition(Numbers.partition(partition))
                     .addAllSurvivors(survivors)
                     .setAcceptLoss(true);
-            return printChange(
-                    "partition " + name + " continues with the survivors", admin().recoverPartition(request.build()));
+            var response = admin().recoverPartition(request.build());
+            if (accepted) {
+                warnOfHalfTransactions();
+            }
+            return printChange("partition " + name + " continues with the survivors", response);
+        }
+
+        private void warnOfHalfTransactions() {
+            boolean hasCoordinator = admin().getTopology(GetTopologyRequest.getDefaultInstance()).getTablesList().stream()
+                    .anyMatch(known -> known.getName().equals(table) && known.hasCoordinator());
+            if (hasCoordinator) {
+                warn("after this recovery, table " + Text.quote(table) + " may hold parts of transactions across"
+                        + " partitions. Check the keys that were written last, or restore the table from a backup");
+            }
         }
 
         private String defaultSurvivor() {

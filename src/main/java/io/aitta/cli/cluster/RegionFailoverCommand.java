@@ -132,7 +132,16 @@ final class RegionFailoverCommand extends AdminCliCommand {
                         .column("LOST", RegionFailoverCommand::loss)
                         .of(response.getPartitionsList())
                 + "\nStored scripts are lost, and so are changes of tables and users that had not reached the survivors.\n"
+                + halfTransactions(response)
                 + unfenced(response);
+    }
+
+    private static String halfTransactions(FailOverResponse response) {
+        return response.getTablesWithHalfTransactionsCount() == 0
+                ? ""
+                : "These tables may hold parts of transactions across partitions: "
+                        + String.join(", ", response.getTablesWithHalfTransactionsList())
+                        + ". Check the keys that were written last, or restore the tables from a backup.\n";
     }
 
     private static String unfenced(FailOverResponse response) {

@@ -784,7 +784,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             return new Input.TransferPrimary(Optional.of(transfer.target()));
         }
         if (adminCommand instanceof ReplicaCommand.Recover recover) {
-            return new Input.Recover(recover.survivors());
+            return new Input.Recover(recover.survivors(), recover.term());
         }
         throw new IllegalArgumentException("no input: " + adminCommand);
     }

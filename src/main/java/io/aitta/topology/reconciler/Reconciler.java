@@ -255,13 +255,28 @@ public final class Reconciler {
                     && Set.copyOf(report.membership().voters()).equals(Set.copyOf(survivors))) {
                 done.add(partition.id());
             } else {
+                Term after = termToExceed(now.topology(), partition.id());
                 survivors.stream()
                         .filter(times::isUp)
                         .forEach(survivor ->
-                                now.submit(new ReplicaCommand.Recover(partition.id(), survivor, Term.ZERO, survivors)));
+                                now.submit(new ReplicaCommand.Recover(partition.id(), survivor, after, survivors)));
             }
         }
         return done;
+    }
+
+    /**
+     * Revisions begin at a partition's recovery epoch, and transactions carry them from one partition of a table to
+     * another. So a recovered group must continue above the recovery epochs of all groups of its table, or it would issue
+     * the versions of its lost writes again.
+     */
+    private static Term termToExceed(Topology topology, PartitionId recovered) {
+        if (topology.coordinatorOf(recovered.table()).isEmpty()) {
+            return Term.ZERO;
+        }
+        // The table's count includes this recovery, and no group has a recovery epoch above it.
+        int recoveries = topology.table(recovered.table()).orElseThrow().message().getRecoveries();
+        return Term.firstOfRecoveryEpoch(Math.max(0, recoveries - 1));
     }
 
     private List<TopologyCommand> forBalance(Topology topology, Set<NodeId> up, List<PlannedSplit> splits) {

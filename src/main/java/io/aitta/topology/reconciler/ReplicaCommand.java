@@ -34,8 +34,8 @@ public sealed interface ReplicaCommand {
 
     /**
      * Force recovery of the partition, because its majority is permanently lost. {@code primary} is one of the
-     * survivors. It makes {@code survivors} the whole group, and starts an election. {@code term} is ignored. Data that
-     * only the lost replicas had is lost.
+     * survivors. It makes {@code survivors} the whole group, and starts an election. The new recovery epoch is later
+     * than that of {@code term}. Data that only the lost replicas had is lost.
      */
     record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors)
             implements ReplicaCommand {}

@@ -73,12 +73,12 @@ final class CoordinatorRules {
                         + ", or declare all of them lost with 'aitta node remove --force' and repeat this command");
         TableInfo table = Validation.table(topology, lost.id().table());
         List<NodeId> voters = place(topology, table, now.up());
-        var next = topology.toBuilder().put(table.afterRecovery());
+        var next = topology.toBuilder().put(table.afterReplacedCoordinator());
         Move move = topology.moves().byPartition().get(lost.id());
         if (move != null) {
             next.end(move, Move.Outcome.FAILED, "the coordinator was replaced", now.nowMillis());
         }
-        return next.update(lost.id(), old -> old.replacedOn(voters))
+        return next.update(lost.id(), old -> old.replacedOn(voters, table.afterReplacedCoordinator()))
                 .describe(
                         "%s was replaced with an empty one on %s: its last transactions may be incomplete",
                         Descriptions.of(lost.id()), Descriptions.nodes(voters));

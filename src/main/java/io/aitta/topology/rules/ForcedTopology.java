@@ -120,7 +120,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
             if (sources.containsKey(id)) {
                 next.update(id, old -> kept(old, sources.get(id), survivors));
             } else if (id.isCoordinator()) {
-                next.update(id, old -> old.replacedOn(List.of(first)));
+                TableInfo table = last.table(id.table()).orElseThrow().afterReplacedCoordinator();
+                next.put(table.withBalanceDue(true)).update(id, old -> old.replacedOn(List.of(first), table));
             } else {
                 next.put(placeholder(clusterId)
                                 .withRelease(last.node(first).orElseThrow().release()))
@@ -129,6 +130,17 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         }
         promoteSecondReplicas(last, next, sources, survivors, nowMillis);
         return new ForcedTopology(next.build(new Epoch(last.epoch().value() + SKIPPED_EPOCHS), clusterId), sources);
+    }
+
+    /** The tables with a coordinator in which any group, the coordinator included, may have lost writes. */
+    public List<String> tablesThatMayHaveHalfTransactions() {
+        return topology.partitions().stream()
+                .map(PartitionInfo::id)
+                .filter(id -> topology.coordinatorOf(id.table()).isPresent())
+                .filter(id -> !sources.containsKey(id) || !sources.get(id).isComplete())
+                .map(PartitionId::table)
+                .distinct()
+                .toList();
     }
 
     /** The survivor that bootstraps the new {@code _meta}: one in the voter zones, if there is any. */

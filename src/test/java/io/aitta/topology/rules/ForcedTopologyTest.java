@@ -64,7 +64,11 @@ class ForcedTopologyTest {
                 .matches(partition -> partition.voters().equals(List.of(N4)));
         assertThat(forced.hasLostAllReplicas(forced.partition(t(1)).orElseThrow()))
                 .isTrue();
-        assertThat(forced.table("t").orElseThrow().message().getRecoveries()).isOne();
+        assertThat(forced.table("t").orElseThrow().message().getRecoveries())
+                .as("the recoveries of a table whose coordinator is replaced")
+                .isEqualTo(2)
+                .isEqualTo((int) forced.coordinatorOf("t").orElseThrow().term().recoveryEpoch());
+        assertThat(force(old, Map.of(t(0), LOWER)).tablesThatMayHaveHalfTransactions()).contains("t");
         assertThat(forced.removed())
                 .extracting(RemovedNodeRecord::getClusterEndpoint)
                 .containsExactly(cluster.node("n1").message().getClusterEndpoint(), "", "");

@@ -137,6 +137,8 @@ public final class DataCommands {
     public static boolean usesAnySlot(RedisCommand command) {
         var definition = definitionOf(command);
         return definition.keys() == Keys.TABLE
+                || definition.name().equals("replay")
+                        && ReplayCommand.isAcrossPartitions(new Arguments(definition.name(), command.getArgumentsList()))
                 || definition.name().startsWith("sort")
                         && SortCommand.readsOtherSlots(new Arguments(definition.name(), command.getArgumentsList()));
     }

@@ -22,13 +22,17 @@ record LogTail(
 
     /** The tail of a new primary, whose store has applied the whole log. */
     static LogTail of(ApplyStateRecord applied, long recoveryEpoch) {
-        long epochStart = recoveryEpoch << INDEX_BITS;
+        long epochStart = firstRevisionOf(recoveryEpoch);
         return new LogTail(
                 SlotRanges.of(applied),
                 epochStart + applied.getAppliedIndex(),
                 Math.max(epochStart, applied.getRevision()),
                 applied.getMayHoldCollections(),
                 ApplyStates.followingOf(applied));
+    }
+
+    static long firstRevisionOf(long recoveryEpoch) {
+        return recoveryEpoch << INDEX_BITS;
     }
 
     static long recoveryEpochOf(long revision) {

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.RecoveryEpochs;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
@@ -103,12 +104,26 @@ final class PartitionLocks {
             apply(step.getWrites(), entry);
         }
         if (order > 0) {
+            passLostVersions(step.getTurn(), entry);
             store(Locks.newBuilder().setTurn(step.getTurn()).build(), entry);
             waits.recall();
             // An element of the write set goes to the oldest waiter, before the next turn can take it.
             waiters.serve(entry);
         }
         return entry.answerRegardless(outcome(lock(step, entry), entry));
+    }
+
+    /**
+     * A coordinator that went through a forced recovery may have lost a write set whose versions a client has seen. So the
+     * partition continues above all revisions of earlier recovery epochs, as if it had been recovered itself.
+     */
+    private static void passLostVersions(Turn turn, EntryBuilder entry) {
+        long first = LogTail.firstRevisionOf(RecoveryEpochs.ofTerm(turn.getTerm()));
+        if (first > entry.keys().revision()) {
+            entry.keys().begin(0);
+            entry.keys().writes().raiseRevision(first);
+            entry.commit();
+        }
     }
 
     private Turn fence() {

@@ -84,13 +84,12 @@ final class TurnEvaluator {
         // too.
         var before = new LogTail(SlotRange.ALL, tail.position(), tail.revision(), true, tail.following());
         var limit = new TimeLimit(settings.timeLimit().nanos(), () -> nanos() - pausedNanos);
-        keys = WriteView.ofEntry(
+        keys = WriteView.ofTurn(
                 MeteredRows.ofEntry(rows.reader(0), SlotRange.ALL, limit, claim, false, Optional.empty()),
                 before,
                 clock,
-                new RemovalHistory(0).begin(0),
-                settings.announcesExpired().getAsBoolean(),
-                settings.subscribers());
+                settings,
+                rows::followingByPartition);
         var operations = new OperationRunner(keys, Deferral.NEVER, before.nextPosition(), false);
         var noWaiters = new Waiters(settings.heap().pool(HeapShare.WAITERS));
         entry = new EntryBuilder(before, capacity, keys, claim, operations, noWaiters);
@@ -145,7 +144,7 @@ final class TurnEvaluator {
         var writeSets = new WriteSets(rows);
         var ownChanges = new ArrayList<Change>();
         for (var change : entry.changes()) {
-            if (change.hasFollowing()) {
+            if (change.hasFollowing() && !change.hasSlots()) {
                 ownChanges.add(change);
             } else {
                 writeSets.add(change);

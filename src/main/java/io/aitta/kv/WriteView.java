@@ -1,5 +1,12 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.LiveImportState;
+import java.util.function.Supplier;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.NavigableMap;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -57,6 +64,9 @@ final class WriteView extends KeySpace {
     private final ToIntFunction<Publication> subscribers;
     private final boolean isTrial;
 
+    /** At a coordinator, {@link #followingByPartition} before the entry. Null elsewhere. */
+    private final @Nullable Supplier<NavigableMap<Integer, Following>> lockedPartitions;
+
     /**
      * False only if the partition has no collection and no chunked string. Setting a key then need not read the old
      * value, because it has no further rows to delete. Invariant: no change creates such rows while this is false.
@@ -76,12 +86,14 @@ final class WriteView extends KeySpace {
             RemovalHistory.OfPartition history,
             boolean announcesExpired,
             ToIntFunction<Publication> subscribers,
-            boolean isTrial) {
+            boolean isTrial,
+            @Nullable Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
         super(rows, before.nextPosition());
         this.clock = clock;
         this.announcesExpired = announcesExpired;
         this.subscribers = subscribers;
         this.isTrial = isTrial;
+        this.lockedPartitions = lockedPartitions;
         writes = new WriteSet(before, history);
         mayHoldCollections = before.mayHoldCollections();
     }
@@ -98,7 +110,19 @@ final class WriteView extends KeySpace {
             RemovalHistory.OfPartition history,
             boolean announcesExpired,
             ToIntFunction<Publication> subscribers) {
-        return new WriteView(rows, before, clock, history, announcesExpired, subscribers, false);
+        return new WriteView(rows, before, clock, history, announcesExpired, subscribers, false, null);
+    }
+
+    /** The view for the turn of a coordinator, which keeps no history of removals. */
+    static WriteView ofTurn(
+            MeteredRows rows,
+            LogTail before,
+            LogClock clock,
+            EvaluatorSettings settings,
+            Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
+        var history = new RemovalHistory(0).begin(0);
+        boolean announcesExpired = settings.announcesExpired().getAsBoolean();
+        return new WriteView(rows, before, clock, history, announcesExpired, settings.subscribers(), false, lockedPartitions);
     }
 
     /** The view for a {@link Trial}, which shares no state with the primary's evaluator. */
@@ -106,7 +130,7 @@ final class WriteView extends KeySpace {
         var before =
                 new LogTail(rows.slots(), 0, applied.getRevision(), applied.getMayHoldCollections(), Optional.empty());
         var history = new RemovalHistory(0).begin(0);
-        return new WriteView(rows, before, new LogClock(nowMillis), history, announcesExpired, message -> 0, true);
+        return new WriteView(rows, before, new LogClock(nowMillis), history, announcesExpired, message -> 0, true, null);
     }
 
     // ---- the bounds of an operation ----------------------------------------------------------------------------
@@ -375,6 +399,20 @@ final class WriteView extends KeySpace {
     @Override
     public void setFollowing(Following next) {
         add(Change.newBuilder().setFollowing(next));
+    }
+
+    @Override
+    public NavigableMap<Integer, Following> followingByPartition() {
+        if (lockedPartitions == null) {
+            return new TreeMap<>(isTrial ? Map.of() : Map.of(slots().first(), following().orElse(Following.getDefaultInstance())));
+        }
+        return LiveImportState.after(lockedPartitions.get(), writes.changes());
+    }
+
+    @Override
+    public void setFollowingOf(int firstSlot, Following next) {
+        var change = Change.newBuilder().setFollowing(next);
+        add(lockedPartitions == null ? change : change.setSlots(SlotRanges.encode(new SlotRange(firstSlot, firstSlot))));
     }
 
     @Override

@@ -1,17 +1,17 @@
 package io.aitta.raft;
 
+import io.aitta.common.RecoveryEpochs;
+
 /**
  * The number of an election in a replica group. At most one primary is elected in a term. 0 is before the first
  * election.
  *
- * <p>Each forced recovery of a group starts a new recovery epoch, the next {@value #TERMS_OF_A_RECOVERY_EPOCH} terms.
+ * <p>Each forced recovery of a group starts a new recovery epoch, the next {@value RecoveryEpochs#TERMS} terms.
  * Replicas in a later recovery epoch ignore messages of earlier recovery epochs. So if a lost majority comes back, it
  * cannot bring the group back to its own terms.
  */
 public record Term(long value) implements Comparable<Term> {
     public static final Term ZERO = new Term(0);
-    /** The number of terms in a recovery epoch, which is more than a group ever needs. */
-    private static final long TERMS_OF_A_RECOVERY_EPOCH = 1_000_000_000;
 
     public Term {
         if (value < 0) {
@@ -20,7 +20,7 @@ public record Term(long value) implements Comparable<Term> {
     }
 
     public static Term firstOfRecoveryEpoch(long recoveryEpoch) {
-        return new Term(recoveryEpoch * TERMS_OF_A_RECOVERY_EPOCH);
+        return new Term(recoveryEpoch * RecoveryEpochs.TERMS);
     }
 
     public Term next() {
@@ -35,7 +35,7 @@ public record Term(long value) implements Comparable<Term> {
      */
     public Term inNextRecoveryEpoch(Term lastOfLog) {
         return new Term(
-                (recoveryEpoch() + 1) * TERMS_OF_A_RECOVERY_EPOCH + lastOfLog.value % TERMS_OF_A_RECOVERY_EPOCH);
+                (recoveryEpoch() + 1) * RecoveryEpochs.TERMS + lastOfLog.value % RecoveryEpochs.TERMS);
     }
 
     public boolean isOfEarlierRecoveryEpochThan(Term other) {
@@ -44,7 +44,7 @@ public record Term(long value) implements Comparable<Term> {
 
     /** At least the number of forced recoveries before this term. A recovery may skip epochs. */
     public long recoveryEpoch() {
-        return value / TERMS_OF_A_RECOVERY_EPOCH;
+        return RecoveryEpochs.ofTerm(value);
     }
 
     public boolean isNewerThan(Term other) {

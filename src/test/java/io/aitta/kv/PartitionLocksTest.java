@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.RecoveryEpochs;
 import static io.aitta.proto.record.v1.StepOutcome.Status.FENCED;
 import static io.aitta.proto.record.v1.StepOutcome.Status.GRANTED;
 import static io.aitta.proto.record.v1.StepOutcome.Status.MOVED;
@@ -109,6 +110,16 @@ class PartitionLocksTest {
         var stamp = SessionStamp.newBuilder().setClientId(LANE).setSequence(++batches);
         var tags = connections.stream().map(each -> Deferral.tag(each, false)).toList();
         return commit(new Evaluator.Request(stamp.build(), List.of(operations), tags));
+    }
+
+    @Test
+    void theVersionsOfAWriteSetThatARecoveredCoordinatorHasLostAreNotIssuedAgain() {
+        long granted = step(lock(1, "a")).getRevision();
+
+        step(Step.newBuilder().setTurn(Turn.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
+        redis("set", "a", "1");
+
+        assertThat(LogTail.recoveryEpochOf(entry.getChanges(0).getVersion())).isGreaterThan(LogTail.recoveryEpochOf(granted));
     }
 
     @Test

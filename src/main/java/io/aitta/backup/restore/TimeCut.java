@@ -1,5 +1,8 @@
 package io.aitta.backup.restore;
 
+import com.google.protobuf.ByteString;
+import java.util.HashSet;
+import java.util.Set;
 import static io.aitta.backup.ClockPeriod.TOLERANCE_MILLIS;
 
 import io.aitta.proto.v1.Event;
@@ -32,11 +35,17 @@ final class TimeCut {
         }
     }
 
+    /** A write can precede a turn's lock and still have a later time only if the two share a log entry. */
+    private static final int MAX_LATER_KEYS = 1_000;
+
     private final long untilMillis;
     private boolean isClosed;
 
     /** Whether a turn was after the wanted time, so that all later turns are too. */
     private boolean hasExcludedTurn;
+
+    /** The keys of the first writes after the wanted time. */
+    private final Set<ByteString> laterKeys = new HashSet<>();
 
     TimeCut(long untilMillis) {
         this.untilMillis = untilMillis;
@@ -48,7 +57,7 @@ final class TimeCut {
             long millis = change.getTurn().getTimestampMillis();
             // A turn whose time is not plausible counts at the time of its log entry, like any other change.
             if (window.fits(millis)) {
-                hasExcludedTurn |= millis > untilMillis;
+                hasExcludedTurn |= millis > untilMillis || laterKeys.contains(change.getKey());
                 isClosed |= hasExcludedTurn;
                 return hasExcludedTurn ? Side.AFTER : Side.BEFORE;
             }
@@ -59,6 +68,9 @@ final class TimeCut {
             return Side.UNKNOWN;
         }
         isClosed |= side == Side.AFTER;
+        if (side == Side.AFTER && laterKeys.size() < MAX_LATER_KEYS) {
+            laterKeys.add(change.getKey());
+        }
         return side;
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.cli.keys;
 
+import io.aitta.common.Feature;
 import com.google.common.io.CountingInputStream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
@@ -229,6 +230,8 @@ final class ImportCommand extends CliCommand {
     private record Detached(List<String> tables) {}
 
     private final class FromRedis implements LiveImport.Target {
+        private boolean hasTransactions;
+
         private final RedisAddress address;
         private final Path file;
         private long bytes;
@@ -366,6 +369,15 @@ final class ImportCommand extends CliCommand {
         @Override
         public boolean isSharded(String table) {
             return find(table).filter(Table::getSharded).isPresent();
+        }
+
+        @Override
+        public boolean hasTransactionsAcrossPartitions() {
+            // A cluster version never goes back.
+            hasTransactions = hasTransactions
+                    || Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(
+                            TransferMixin.topologyOf(ImportCommand.this).getClusterVersion());
+            return hasTransactions;
         }
 
         private Optional<Table> find(String table) {

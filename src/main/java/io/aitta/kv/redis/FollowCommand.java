@@ -1,5 +1,7 @@
 package io.aitta.kv.redis;
 
+import io.aitta.kv.space.KeySpace;
+import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
@@ -53,14 +55,23 @@ public final class FollowCommand {
         }
     }
 
+    /**
+     * Makes the operation wait while the table's coordinator has locked the whole partition, and may change the state. Any
+     * read of a locked key does that.
+     */
+    static void awaitCoordinator(KeySpace keys, ByteString keyOfPartition) {
+        keys.versionOf(keyOfPartition);
+    }
+
     private static Action prepare(Invocation call) {
         boolean hasKey = hasKey(call);
         requireAlone(call, hasKey);
         var action = subcommand(call, call.size() - (hasKey ? 2 : 0));
         return keys -> {
             if (hasKey) {
-                // The command reads no row of the key, so without this check nothing would redirect it after a split.
+                // This redirects the command after a split.
                 WrongPartition.check(RowLayout.value(call.bytes(call.size() - 1)), keys.slots());
+                awaitCoordinator(keys, call.bytes(call.size() - 1));
             }
             return action.run(keys);
         };

@@ -1,5 +1,8 @@
 package io.aitta.kv.redis;
 
+import static java.util.Objects.requireNonNull;
+import java.util.TreeMap;
+import java.util.NavigableMap;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -25,6 +28,10 @@ import java.util.Locale;
  * 0) has its own position. The partition must have reached the position {@code after}, so that no commands are skipped.
  * The key only selects the partition, and is neither read nor written. The slots are the range whose changes the caller
  * has included. Without FROM, the source is 0 and the table must be single-partition.
+ *
+ * <p>{@code REPLAY run ACROSS source last-slot n (first-slot after)... (position count argument ...) ...} does the same for
+ * n consecutive partitions at once, as a transaction of the table's coordinator. A command runs if the partition of its first
+ * key has not reached its position, and all n partitions store the last position. So the two forms may alternate.
  *
  * <p>The reply is 1 on success. If it is {@link #NOT_FOLLOWING} or {@link #OTHER_SLOTS}, nothing was done.
  */
@@ -60,7 +67,14 @@ public final class ReplayCommand {
         return call.size() > KEY && call.word(2).equals("FROM");
     }
 
+    public static boolean isAcrossPartitions(Arguments call) {
+        return call.size() > KEY && call.word(2).equals("ACROSS");
+    }
+
     private Action prepare(Invocation call) {
+        if (isAcrossPartitions(call)) {
+            return prepareAcross(call);
+        }
         boolean hasSource = hasSource(call);
         FollowCommand.requireAlone(call, hasSource);
         int afterAt = hasSource ? KEY + 3 : 2;
@@ -72,11 +86,13 @@ public final class ReplayCommand {
         long lastSlot = hasSource ? call.integer(KEY + 2) : SlotRange.ALL.last();
         long after = call.integer(afterAt);
         var changes = changes(call, afterAt + 1);
-        // In Redis, a key without a time to live never expires, so the table's default time to live must not apply.
-        var table = call.table().toBuilder().clearDefaultTimeToLiveMillis().build();
+        var table = settingsOf(call);
         return keys -> {
             if (keys.slots().first() != firstSlot || keys.slots().last() != lastSlot) {
                 return Replies.integer(OTHER_SLOTS);
+            }
+            if (hasSource) {
+                FollowCommand.awaitCoordinator(keys, call.bytes(KEY));
             }
             var following = keys.following()
                     .filter(stored -> stored.getRun().equals(call.text(1)))
@@ -84,6 +100,92 @@ public final class ReplayCommand {
             following.ifPresent(stored -> replay(stored, source, changes, table, keys));
             return Replies.integer(following.isPresent() ? 1 : NOT_FOLLOWING);
         };
+    }
+
+    /** In Redis, a key without a time to live never expires, so the table's default time to live must not apply. */
+    private static TableSettings settingsOf(Invocation call) {
+        return call.table().toBuilder().clearDefaultTimeToLiveMillis().build();
+    }
+
+    private Action prepareAcross(Invocation call) {
+        FollowCommand.requireAlone(call, true);
+        int source = source(call);
+        long lastSlot = call.integer(4);
+        long count = call.hasAfter(4) ? call.integer(5) : 0;
+        if (count < 1 || count > KeyHash.BUCKETS || !call.hasAfter(5 + 2 * (int) count)) {
+            throw RedisException.syntax();
+        }
+        var after = new TreeMap<Integer, Long>();
+        for (int at = 6; at < 6 + 2 * count; at += 2) {
+            if (call.integer(at) < 0 || call.integer(at) > lastSlot || lastSlot >= KeyHash.SLOTS) {
+                throw RedisException.syntax();
+            }
+            after.put((int) call.integer(at), call.integer(at + 1));
+        }
+        var changes = changes(call, 6 + 2 * (int) count);
+        var table = settingsOf(call);
+        return keys -> {
+            var all = keys.followingByPartition();
+            if (all.isEmpty()) {
+                findRows(changes, table, keys);
+                return Replies.integer(NOT_FOLLOWING);
+            }
+            var states = all.subMap(after.firstKey(), true, (int) lastSlot, true);
+            if (!states.keySet().equals(after.keySet())) {
+                return Replies.integer(OTHER_SLOTS);
+            }
+            boolean follows = after.entrySet().stream().allMatch(wanted -> {
+                var state = requireNonNull(states.get(wanted.getKey()));
+                return !state.getRun().isEmpty()
+                        && state.getRun().equals(call.text(1))
+                        && LiveImportState.positionOf(state, source) >= wanted.getValue();
+            });
+            if (follows) {
+                replayAcross(states, source, changes, table, keys);
+            }
+            return Replies.integer(follows ? 1 : NOT_FOLLOWING);
+        };
+    }
+
+    /** Runs the commands in a trial, so that the coordinator fetches their rows together. */
+    private void findRows(List<Change> changes, TableSettings table, KeySpace keys) {
+        keys.ignoringExpiry(() -> changes.stream().filter(change -> !change.arguments.isEmpty()).forEach(change -> {
+            var command = commandOf(change.arguments);
+            var definition = commands.find(command);
+            if (definition != null) {
+                // An error means nothing here, because a trial guesses the rows that it lacks.
+                definition.runNested(command, table, keys);
+            }
+        }));
+    }
+
+    private void replayAcross(
+            NavigableMap<Integer, Following> states, int source, List<Change> changes, TableSettings table, KeySpace keys) {
+        keys.ignoringExpiry(() -> changes.stream()
+                .filter(change -> !change.arguments.isEmpty())
+                .filter(change -> change.position > LiveImportState.positionOf(stateOf(change, states), source))
+                .forEach(change -> run(change.arguments, table, keys)));
+        long last = changes.get(changes.size() - 1).position;
+        states.forEach((slot, state) -> keys.setFollowingOf(
+                slot,
+                LiveImportState.withPosition(state, source, Math.max(last, LiveImportState.positionOf(state, source)))));
+    }
+
+    /** The state of the partition that would have run a command before a split: that of its first key. */
+    private Following stateOf(Change change, NavigableMap<Integer, Following> states) {
+        var command = commandOf(change.arguments);
+        var definition = commands.find(command);
+        List<ByteString> named = definition == null ? List.of() : definition.keysOf(command);
+        int slot = named.isEmpty() ? 0 : KeyHash.slotOf(named.get(0).toByteArray());
+        return states.floorEntry(Math.max(slot, states.firstKey())).getValue();
+    }
+
+    private static RedisCommand commandOf(List<ByteString> arguments) {
+        String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
+        return RedisCommand.newBuilder()
+                .addAllArguments(arguments)
+                .setArguments(0, ByteString.copyFromUtf8(name))
+                .build();
     }
 
     private static int source(Invocation call) {
@@ -129,11 +231,7 @@ public final class ReplayCommand {
      * undoes the whole operation.
      */
     private void run(List<ByteString> arguments, TableSettings table, KeySpace keys) {
-        String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
-        var command = RedisCommand.newBuilder()
-                .addAllArguments(arguments)
-                .setArguments(0, ByteString.copyFromUtf8(name))
-                .build();
+        var command = commandOf(arguments);
         var definition = commands.find(command);
         if (definition == null) {
             throw RedisException.limit("the command is not supported");

@@ -1,5 +1,8 @@
 package io.aitta.kv.rows;
 
+import java.util.List;
+import java.util.TreeMap;
+import java.util.NavigableMap;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import java.util.Optional;
@@ -43,11 +46,28 @@ public final class LiveImportState {
     }
 
     /**
+     * The states of a table's partitions, by their first slots, after changes of its coordinator. A change of the state
+     * names its partition by a slot.
+     */
+    public static NavigableMap<Integer, Following> after(NavigableMap<Integer, Following> before, List<Change> changes) {
+        var states = new TreeMap<>(before);
+        for (Change change : changes) {
+            if (change.hasFollowing() && change.hasSlots()) {
+                states.put(change.getSlots().getFirst(), change.getFollowing());
+            } else if (RowLayout.deletesAllKeys(change)) {
+                states.replaceAll((slot, state) -> Following.getDefaultInstance());
+            }
+        }
+        return states;
+    }
+
+    /**
      * The state after a change; empty if the partition does not follow. Deleting all keys stops the following, because
      * the table is then no longer a copy of the Redis data.
      */
     public static Optional<Following> after(Optional<Following> before, Change change) {
-        if (change.hasFollowing()) {
+        // With slots, the change is that of a coordinator for one of its partitions.
+        if (change.hasFollowing() && !change.hasSlots()) {
             return Optional.of(change.getFollowing())
                     .filter(next -> !next.getRun().isEmpty());
         }

@@ -1,5 +1,6 @@
 package io.aitta.kv.space;
 
+import java.util.NavigableMap;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -292,6 +293,19 @@ public abstract class KeySpace {
 
     /** @param next the new state; one with an empty {@code run} (the id of the import) ends the live import */
     public abstract void setFollowing(Following next);
+
+    /**
+     * Like {@link #following}, for each partition, by its first slot. A partition that does not follow has the default
+     * instance. Only a table's coordinator has several, if it has locked all slots. Empty in a trial, which knows none.
+     */
+    public NavigableMap<Integer, Following> followingByPartition() {
+        throw new UnsupportedOperationException("only a write can read the state of a live import");
+    }
+
+    /** Like {@link #setFollowing}, for one of {@link #followingByPartition}. */
+    public void setFollowingOf(int firstSlot, Following next) {
+        throw new UnsupportedOperationException("only a write can change the state of a live import");
+    }
 
     /**
      * Runs writes that replay those of another server, with no key counting as expired. If a key had expired when that

@@ -98,6 +98,10 @@ final class Holding {
         return false;
     }
 
+    boolean isAllLocked() {
+        return isAllLocked;
+    }
+
     boolean needAll() {
         wantsAll = !isAllLocked;
         return isAllLocked;

@@ -1,5 +1,7 @@
 package io.aitta.kv.turns;
 
+import io.aitta.proto.record.v1.Following;
+import java.util.NavigableMap;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.primitives.Ints;
@@ -313,6 +315,18 @@ public final class TurnRows {
     /** Why the partition of a locked key takes no more data; empty if it does. */
     public String growthRejectionOf(ByteString key) {
         return requireNonNull(holdingOf(key).grant(), "the key is not locked").getGrowthRejection();
+    }
+
+    /** The states of a live import in the partitions that are locked as a whole, by their first slots. */
+    public NavigableMap<Integer, Following> followingByPartition() {
+        var states = new TreeMap<Integer, Following>();
+        for (var holding : holdings.values()) {
+            var grant = holding.grant();
+            if (grant != null && holding.isAllLocked()) {
+                states.put(holding.slots.first(), grant.getFollowing());
+            }
+        }
+        return states;
     }
 
     public int rowCount() {

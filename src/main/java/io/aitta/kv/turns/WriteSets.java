@@ -1,5 +1,6 @@
 package io.aitta.kv.turns;
 
+import io.aitta.kv.rows.SlotRanges;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.KeySpan;
@@ -26,7 +27,11 @@ public final class WriteSets {
     }
 
     public void add(Change change) {
-        if (change.getKind() != Change.Kind.RANGE_DELETED) {
+        if (change.hasFollowing()) {
+            rows.partitionsOf(SlotRanges.decode(change.getSlots()))
+                    .forEach(partition -> of(partition).addChanges(change.toBuilder().clearSlots()));
+            return;
+        } else if (change.getKind() != Change.Kind.RANGE_DELETED) {
             of(rows.partitionOf(change.getKey())).addChanges(change);
             return;
         }

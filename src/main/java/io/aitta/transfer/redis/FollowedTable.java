@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import com.google.common.collect.Lists;
+import java.util.HashSet;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -29,11 +31,15 @@ import java.util.function.Consumer;
  * A table that follows a database of Redis, and the writes that are waiting to be sent to it. Each partition stores its
  * position in the stream of each source, that is, of each Redis primary ({@link ReplayCommand}). Positions are
  * replication offsets, or negative for the import's own writes. The partitions themselves report which slots they own,
- * so a split is handled without reading the topology. Not thread-safe.
+ * so a split is handled without reading the topology. A round in which a write has keys in several partitions goes to
+ * the table's coordinator as a whole, so that no reader sees a part of that write. Not thread-safe.
  */
 final class FollowedTable {
     /** The value of {@link Command#slot} for a command that is sent to every partition. */
     static final int ALL_SLOTS = -1;
+
+    /** The most writes in one transaction of the coordinator, which locks the whole table meanwhile. */
+    private static final int MAX_WRITES_ACROSS = 256;
 
     private static final int[] NUMBER_IN_SLOT = findNumberInEachSlot();
 
@@ -44,7 +50,7 @@ final class FollowedTable {
      */
     record Command(int slot, List<ByteString> words) {}
 
-    /** Commands that take effect together in each partition. */
+    /** Commands that take effect together: in each partition, unless the table {@linkplain Rules#isAtomic is atomic}. */
     record Write(long position, List<Command> commands) {}
 
     /** @param confirmed by source, a position that the partition is known to have reached */
@@ -58,6 +64,9 @@ final class FollowedTable {
     interface Rules {
         /** Whether to send a command. It is asked right before each attempt, in the order of the source's stream. */
         boolean admits(int source, Command command);
+
+        /** Whether the source's writes may be transactions across the table's partitions. */
+        boolean isAtomic(int source);
 
         /** Receives a write that the table cannot apply. If this method returns normally, the write is skipped. */
         void rejected(int source, Write write, AittaException failure);
@@ -251,6 +260,14 @@ final class FollowedTable {
 
     /** Groups writes by the partitions within {@code range} that they affect, and sends each group. */
     private void send(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
+        if (within(range).size() > 1 && writes.stream().anyMatch(this::crossesPartitions) && rules.isAtomic(source)) {
+            if (writes.size() > MAX_WRITES_ACROSS) {
+                sendInTurn(source, range, Lists.partition(writes, MAX_WRITES_ACROSS));
+            } else {
+                sendAcross(window, source, range, writes);
+            }
+            return;
+        }
         var byPartition = new LinkedHashMap<SlotRange, List<Write>>();
         for (Write write : writes) {
             for (Command command : write.commands) {
@@ -269,15 +286,49 @@ final class FollowedTable {
                 }
             }
         }
-        byPartition.forEach((slots, parts) -> sendToPartition(window, source, slots, parts));
+        byPartition.forEach((slots, parts) -> sendReplay(window, source, slots, parts, replay(source, slots, parts)));
+    }
+
+    /** Whether a write has keys in several partitions, or may have. */
+    private boolean crossesPartitions(Write write) {
+        var firstSlots = new HashSet<Integer>();
+        for (Command command : write.commands) {
+            if (command.words.isEmpty()) {
+                continue;
+            } else if (command.slot == ALL_SLOTS || RedisTransaction.word(command.words, 0).equals("SORT")) {
+                return true;
+            }
+            RedisTransaction.keysOf(command.words)
+                    .forEach(key -> firstSlots.add(partitions.floorKey(KeyHash.slotOf(key.toByteArray()))));
+        }
+        return firstSlots.size() > 1;
+    }
+
+    /** Sends the writes as one transaction of all partitions within a range. */
+    private void sendAcross(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
+        var admitted = new ArrayList<Write>();
+        for (Write write : writes) {
+            var commands = write.commands.stream().filter(command -> rules.admits(source, command)).toList();
+            if (!commands.isEmpty()) {
+                admitted.add(new Write(write.position, commands));
+            }
+        }
+        if (admitted.isEmpty()) {
+            return;
+        }
+        var arguments = new ArrayList<>(
+                Element.of("REPLAY", run, "ACROSS", source, range.last(), within(range).size()).items());
+        within(range).forEach(partition ->
+                arguments.addAll(Element.of(partition.slots.first(), partition.confirmedFor(source)).items()));
+        sendReplay(window, source, range, admitted, withChanges(arguments, admitted));
     }
 
     private Collection<Partition> within(SlotRange range) {
         return partitions.subMap(range.first(), true, range.last(), true).values();
     }
 
-    private void sendToPartition(WriteWindow<RedisReply> window, int source, SlotRange slots, List<Write> writes) {
-        var command = replay(source, slots, writes);
+    private void sendReplay(
+            WriteWindow<RedisReply> window, int source, SlotRange slots, List<Write> writes, List<ByteString> command) {
         window.add(new Element(command).bytes(), () -> table.execute(command), (reply, failure) -> {
             if (failure == null && reply.getInteger() == ReplayCommand.NOT_FOLLOWING) {
                 throw lost();
@@ -314,6 +365,10 @@ final class FollowedTable {
         var arguments = new ArrayList<>(
                 Element.of("REPLAY", run, "FROM", source, keyIn(slots.first()), slots.first(), slots.last(), after)
                         .items());
+        return withChanges(arguments, writes);
+    }
+
+    private static List<ByteString> withChanges(List<ByteString> arguments, List<Write> writes) {
         for (Write write : writes) {
             var position = ByteString.copyFromUtf8(Long.toString(write.position));
             for (var command : write.commands) {

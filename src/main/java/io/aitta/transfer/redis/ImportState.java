@@ -305,9 +305,9 @@ final class ImportState implements Closeable {
         var table = tables.get(database);
         if (table == null) {
             table = open(database, List.of());
-            if (!isCluster && target.isSharded(table.name())) {
+            if (!isCluster && target.isSharded(table.name()) && !target.hasTransactionsAcrossPartitions()) {
                 throw new TransferFailure("table '" + table.name() + "' is sharded; --follow from a single Redis server"
-                        + " needs a single-partition table, in which any keys can change atomically");
+                        + " needs transactions across partitions. Finalize the cluster's upgrade, or use a single-partition table");
             }
             table.claim();
             storeGeneration(table);
@@ -330,6 +330,12 @@ final class ImportState implements Closeable {
                 return source == ownSource
                         || command.words().isEmpty()
                         || primaryOf(source).coverage.admits(database, command);
+            }
+
+            @Override
+            public boolean isAtomic(int source) {
+                // The import's own writes load a snapshot, which is not atomic anyway.
+                return source != ownSource && target.hasTransactionsAcrossPartitions();
             }
 
             @Override

@@ -47,6 +47,9 @@ public final class LiveImport {
         /** Whether the table, which must exist, is sharded. */
         boolean isSharded(String table);
 
+        /** Whether the cluster has transactions across partitions, which it has once its upgrade is finalized. */
+        boolean hasTransactionsAcrossPartitions();
+
         /** Reports a key that is missing from the table, or incomplete. */
         void failed(int database, ByteString key, String problem);
 

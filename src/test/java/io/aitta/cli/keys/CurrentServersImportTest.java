@@ -193,6 +193,11 @@ class CurrentServersImportTest extends SingleNodeFixture {
         }
 
         @Override
+        public boolean hasTransactionsAcrossPartitions() {
+            return false;
+        }
+
+        @Override
         public boolean isSharded(String table) {
             return false;
         }

@@ -562,6 +562,11 @@ final class ImportSimulation {
         }
 
         @Override
+        public boolean hasTransactionsAcrossPartitions() {
+            return false;
+        }
+
+        @Override
         public boolean isSharded(String name) {
             return source.isCluster;
         }

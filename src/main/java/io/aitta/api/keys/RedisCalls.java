@@ -1,5 +1,7 @@
 package io.aitta.api.keys;
 
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.common.SlotRange;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Ascii;
@@ -143,8 +145,12 @@ public record RedisCalls(
                 .setTable(table.redisSettings(checks.limits()))
                 .setSeed(command.isRead() ? ThreadLocalRandom.current().nextInt() : 0)
                 .build();
-        byte[] operation = checks.requireFits(
-                Operations.encode(Operation.newBuilder().setRedis(redis), RequestValidator.stamp(header, 0)));
+        var message = Operation.newBuilder().setRedis(redis);
+        if (DataCommands.usesAnySlot(invocation) && table.hasTransactionsAcrossPartitions()) {
+            // The coordinator then locks all partitions before it runs the command.
+            message.setSlots(SlotRanges.encode(SlotRange.ALL));
+        }
+        byte[] operation = checks.requireFits(Operations.encode(message, RequestValidator.stamp(header, 0)));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
         var slots = routing.slotRule().slotsOf(table, keys, List.of(invocation));

@@ -1,8 +1,5 @@
 package io.aitta.backup;
 
-import java.util.HashSet;
-import java.util.Set;
-import io.aitta.backup.PartitionBackup.Copy;
 import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
 import static java.util.Objects.requireNonNull;
 
@@ -11,6 +8,7 @@ import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.LogSpan;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.backup.PartitionBackup.Copy;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Table;
@@ -18,11 +16,13 @@ import io.aitta.proto.v1.Topology;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
@@ -305,8 +305,8 @@ public final class BackupCreator {
         private final Begun begun;
         private final ExecutorService pool;
         private final Map<String, SortedMap<Integer, Copy>> files = new HashMap<>();
- private final Set<String> aligned = new HashSet<>();
- private int copiesForCut;
+        private final Set<String> aligned = new HashSet<>();
+        private int copiesForCut;
 
         Run(Begun begun, ExecutorService pool) {
             this.begun = begun;
@@ -348,9 +348,10 @@ public final class BackupCreator {
             if (outcome == CutAligner.Outcome.ALIGNED) {
                 aligned.add(table);
             } else if (outcome == CutAligner.Outcome.COPIED_AGAIN && ++copiesForCut == MAX_COPIES_FOR_CUT) {
-                throw new BackupException("table '" + table + "' has transactions across partitions, so its binlogs must"
-                        + " keep all changes while it is copied, and they are too short. Raise"
-                        + " aitta.replication.retention-size, and start a new backup");
+                throw new BackupException(
+                        "table '" + table + "' has transactions across partitions, so its binlogs must"
+                                + " keep all changes while it is copied, and they are too short. Raise"
+                                + " aitta.replication.retention-size, and start a new backup");
             }
         }
 
@@ -360,13 +361,16 @@ public final class BackupCreator {
         }
 
         private TableBackup backupOf(Table table) {
-            return TableBackup.of(table, filesOf(table.getName()).values().stream().map(Copy::file).toList());
+            return TableBackup.of(
+                    table,
+                    filesOf(table.getName()).values().stream().map(Copy::file).toList());
         }
 
         private boolean isDue(Partition partition) {
             var done = filesOf(partition.getTable());
             return (!partition.hasParent() || done.containsKey(partition.getParent()))
-                    && done.values().stream().noneMatch(copy -> copy.file().slots().contains(partition.getFirstSlot()));
+                    && done.values().stream()
+                            .noneMatch(copy -> copy.file().slots().contains(partition.getFirstSlot()));
         }
 
         private Future<Copy> start(Table table, Partition partition) {

@@ -1,6 +1,5 @@
 package io.aitta.backup;
 
-import io.aitta.common.Invariant;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -8,6 +7,7 @@ import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Segment;
 import io.aitta.common.Fingerprint;
+import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.ReadPartitionRequest;

@@ -72,11 +72,15 @@ final class CutAligner {
             // A partition gets the changes of a turn together with the number of a later turn, so it has got none.
             return Outcome.ALIGNED;
         }
-        var beyond = file.firstIndexOf(change -> Turns.isBeyond(change, horizon), head.getPosition().getIndex());
+        var beyond = file.firstIndexOf(
+                change -> Turns.isBeyond(change, horizon), head.getPosition().getIndex());
         var cut = head.toBuilder();
         if (beyond.isPresent()) {
             // The file then lacks turns that the head has, so a later attempt must not skip it.
-            cut.clearNewestTurn().getPositionBuilder().setIndex(beyond.getAsLong() - 1).clearFingerprint();
+            cut.clearNewestTurn()
+                    .getPositionBuilder()
+                    .setIndex(beyond.getAsLong() - 1)
+                    .clearFingerprint();
         }
         BackupEnd wanted = cut.build();
         file.extendTo(wanted);

@@ -1,10 +1,5 @@
 package io.aitta.backup;
 
-import java.util.function.Predicate;
-import java.util.OptionalLong;
-import io.aitta.transfer.BinlogCursor;
-import io.aitta.proto.v1.Event;
-import io.aitta.proto.v1.BackupEnd;
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
@@ -13,18 +8,23 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.common.Backoff;
 import io.aitta.proto.v1.BackupBegin;
+import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
+import io.aitta.transfer.BinlogCursor;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -204,10 +204,13 @@ final class PartitionBackup {
             return retrying(() -> {
                 try (var reading = source.read(table, request)) {
                     // If the changes are gone, the extension notices that too, and copies the partition again.
-                    boolean hasChanges = !checked(null, receive(reading), request).getWhole();
+                    boolean hasChanges =
+                            !checked(null, receive(reading), request).getWhole();
                     while (hasChanges) {
                         BackupRecord record = receive(reading);
-                        var found = record.getEvents().getEventsList().stream().filter(isWanted).findFirst();
+                        var found = record.getEvents().getEventsList().stream()
+                                .filter(isWanted)
+                                .findFirst();
                         if (found.isPresent()) {
                             return OptionalLong.of(found.get().getIndex());
                         }
@@ -279,7 +282,9 @@ final class PartitionBackup {
         }
 
         private ReadPartitionRequest nextRequest() {
-            return restarts >= MAX_RESTARTS && !state.isExtending() ? state.wholePartition() : state.nextRequest(segmentBytes);
+            return restarts >= MAX_RESTARTS && !state.isExtending()
+                    ? state.wholePartition()
+                    : state.nextRequest(segmentBytes);
         }
 
         private void checkExist(List<Segment> segments) throws IOException {

@@ -138,7 +138,8 @@ public final class DataCommands {
         var definition = definitionOf(command);
         return definition.keys() == Keys.TABLE
                 || definition.name().equals("replay")
-                        && ReplayCommand.isAcrossPartitions(new Arguments(definition.name(), command.getArgumentsList()))
+                        && ReplayCommand.isAcrossPartitions(
+                                new Arguments(definition.name(), command.getArgumentsList()))
                 || definition.name().startsWith("sort")
                         && SortCommand.readsOtherSlots(new Arguments(definition.name(), command.getArgumentsList()));
     }

@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
-import io.aitta.common.RecoveryEpochs;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;

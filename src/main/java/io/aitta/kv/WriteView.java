@@ -1,21 +1,17 @@
 package io.aitta.kv;
 
-import io.aitta.kv.rows.SlotRanges;
-import io.aitta.common.SlotRange;
-import io.aitta.kv.rows.LiveImportState;
-import java.util.function.Supplier;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.NavigableMap;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.LockedKeys;
@@ -34,7 +30,11 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -122,7 +122,8 @@ final class WriteView extends KeySpace {
             Supplier<NavigableMap<Integer, Following>> lockedPartitions) {
         var history = new RemovalHistory(0).begin(0);
         boolean announcesExpired = settings.announcesExpired().getAsBoolean();
-        return new WriteView(rows, before, clock, history, announcesExpired, settings.subscribers(), false, lockedPartitions);
+        return new WriteView(
+                rows, before, clock, history, announcesExpired, settings.subscribers(), false, lockedPartitions);
     }
 
     /** The view for a {@link Trial}, which shares no state with the primary's evaluator. */
@@ -130,7 +131,8 @@ final class WriteView extends KeySpace {
         var before =
                 new LogTail(rows.slots(), 0, applied.getRevision(), applied.getMayHoldCollections(), Optional.empty());
         var history = new RemovalHistory(0).begin(0);
-        return new WriteView(rows, before, new LogClock(nowMillis), history, announcesExpired, message -> 0, true, null);
+        return new WriteView(
+                rows, before, new LogClock(nowMillis), history, announcesExpired, message -> 0, true, null);
     }
 
     // ---- the bounds of an operation ----------------------------------------------------------------------------
@@ -404,7 +406,8 @@ final class WriteView extends KeySpace {
     @Override
     public NavigableMap<Integer, Following> followingByPartition() {
         if (lockedPartitions == null) {
-            return new TreeMap<>(isTrial ? Map.of() : Map.of(slots().first(), following().orElse(Following.getDefaultInstance())));
+            return new TreeMap<>(
+                    isTrial ? Map.of() : Map.of(slots().first(), following().orElse(Following.getDefaultInstance())));
         }
         return LiveImportState.after(lockedPartitions.get(), writes.changes());
     }
@@ -412,7 +415,10 @@ final class WriteView extends KeySpace {
     @Override
     public void setFollowingOf(int firstSlot, Following next) {
         var change = Change.newBuilder().setFollowing(next);
-        add(lockedPartitions == null ? change : change.setSlots(SlotRanges.encode(new SlotRange(firstSlot, firstSlot))));
+        add(
+                lockedPartitions == null
+                        ? change
+                        : change.setSlots(SlotRanges.encode(new SlotRange(firstSlot, firstSlot))));
     }
 
     @Override

@@ -217,9 +217,11 @@ final class ForcedRecovery {
         }
         var halved = forced.tablesThatMayHaveHalfTransactions();
         if (!halved.isEmpty()) {
-            lines.add("These tables may hold parts of transactions across partitions, because their partitions have lost"
-                    + " different writes: " + String.join(", ", halved) + ". Check the keys that were written last, or"
-                    + " restore the tables from a backup");
+            lines.add(
+                    "These tables may hold parts of transactions across partitions, because their partitions have lost"
+                            + " different writes: " + String.join(", ", halved)
+                            + ". Check the keys that were written last, or"
+                            + " restore the tables from a backup");
         }
         return lines;
     }

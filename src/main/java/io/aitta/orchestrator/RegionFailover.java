@@ -241,7 +241,8 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
                                 .setComplete(source.isComplete()));
             }
         }
-        return report.addAllTablesWithHalfTransactions(forced.tablesThatMayHaveHalfTransactions()).build();
+        return report.addAllTablesWithHalfTransactions(forced.tablesThatMayHaveHalfTransactions())
+                .build();
     }
 
     private CompletionStage<Outcome> begin(List<NodeInfo> survivors, Topology successor, FailOverResponse report) {

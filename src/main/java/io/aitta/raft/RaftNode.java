@@ -585,7 +585,8 @@ public final class RaftNode {
         } else {
             becomeSecondary(Optional.empty());
             election.scheduleAt(now);
-            var term = (after.isNewerThan(state.term()) ? after : state.term()).inNextRecoveryEpoch(state.log().lastTerm());
+            var term = (after.isNewerThan(state.term()) ? after : state.term())
+                    .inNextRecoveryEpoch(state.log().lastTerm());
             var forced = new Command.ChangeMembership(new Membership(survivors, List.of()));
             ready.events().add(ballot(term, Optional.of(self)));
             ready.events()

@@ -34,8 +34,7 @@ public record Term(long value) implements Comparable<Term> {
      * of equal length are identical.
      */
     public Term inNextRecoveryEpoch(Term lastOfLog) {
-        return new Term(
-                (recoveryEpoch() + 1) * RecoveryEpochs.TERMS + lastOfLog.value % RecoveryEpochs.TERMS);
+        return new Term((recoveryEpoch() + 1) * RecoveryEpochs.TERMS + lastOfLog.value % RecoveryEpochs.TERMS);
     }
 
     public boolean isOfEarlierRecoveryEpochThan(Term other) {

@@ -1,6 +1,5 @@
 package io.aitta.transfer;
 
-import io.aitta.proto.v1.TurnNumber;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.Invariant;
 import io.aitta.proto.v1.BackupBegin;
@@ -9,6 +8,7 @@ import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.TurnNumber;
 import java.io.IOException;
 import java.util.Map;
 import java.util.TreeMap;
@@ -63,7 +63,9 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
      * @param newestTurn the newest turn that had reached the partition at that time: see {@link Turns}
      * @param isLocked whether that turn held locks, so that its changes may follow although the partition is idle
      */
-    public record Advanced(Position end, Map<Integer, Long> splits, long headIndex, TurnNumber newestTurn, boolean isLocked) implements Outcome {
+    public record Advanced(
+            Position end, Map<Integer, Long> splits, long headIndex, TurnNumber newestTurn, boolean isLocked)
+            implements Outcome {
         /** Whether a limit of the request has ended the read before the newest log entry. */
         public boolean isCutOff() {
             return end.index() < headIndex;
@@ -121,6 +123,8 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
         return new Advanced(
                 Position.of(end),
                 new TreeMap<>(end.getSplitsMap()),
-                end.getPosition().getIndex(), end.getNewestTurn(), end.getLocked());
+                end.getPosition().getIndex(),
+                end.getNewestTurn(),
+                end.getLocked());
     }
 }

@@ -89,7 +89,8 @@ public final class TableFollower {
             if (!hasTurns && hasReached(partition, heads)) {
                 continue;
             }
-            Read read = copy.read(partition, Math.min(maxBytes, batchBytes), hasTurns ? 0 : heads.getOrDefault(partition, 0L));
+            Read read = copy.read(
+                    partition, Math.min(maxBytes, batchBytes), hasTurns ? 0 : heads.getOrDefault(partition, 0L));
             heads.putIfAbsent(partition, read.result.headIndex());
             see(read.result.newestTurn());
             if (read.changes.stream().anyMatch(Event::hasTurn)) {
@@ -98,7 +99,8 @@ public final class TableFollower {
             } else {
                 copy.apply(List.of(read));
                 partitions.addAll(read.result.splits().keySet());
-                boolean mayLackTurns = read.result.isCutOff() && !read.result.newestTurn().equals(Turns.NONE);
+                boolean mayLackTurns =
+                        read.result.isCutOff() && !read.result.newestTurn().equals(Turns.NONE);
                 limit = mayLackTurns ? Turns.NONE : limit;
             }
         }
@@ -124,7 +126,9 @@ public final class TableFollower {
     private void applyBefore(TurnNumber limit, List<Read> held) throws IOException {
         var cut = new ArrayList<Read>();
         for (Read read : held) {
-            var beyond = read.changes.stream().filter(change -> Turns.isBeyond(change, limit)).findFirst();
+            var beyond = read.changes.stream()
+                    .filter(change -> Turns.isBeyond(change, limit))
+                    .findFirst();
             long untilIndex = beyond.map(change -> change.getIndex() - 1).orElse(0L);
             if (beyond.isEmpty()) {
                 cut.add(read);

@@ -15,7 +15,10 @@ public final class TurnProbe {
         TurnNumber newest = Turns.NONE;
         for (int partition : partitions) {
             // Only the end of the stream is needed, so ask for the shortest stream: a single row.
-            var request = ReadPartitionRequest.newBuilder().setTable(table).setPartition(partition).setMaxBytes(1);
+            var request = ReadPartitionRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(partition)
+                    .setMaxBytes(1);
             try (var stream = client.readPartition(request.build())) {
                 var record = BackupRecord.getDefaultInstance();
                 while (!record.hasEnd()) {

@@ -111,7 +111,9 @@ final class CutSimulation implements AutoCloseable {
         ship();
         for (int i = 0; i < 4; i++) {
             Moment moment = history.get(restorableFrom + 1 + random.nextInt(restorableTo - restorableFrom - 1));
-            assertThat(restore(Instant.ofEpochMilli(moment.millis).toString())).as("at a time").isEqualTo(moment.content);
+            assertThat(restore(Instant.ofEpochMilli(moment.millis).toString()))
+                    .as("at a time")
+                    .isEqualTo(moment.content);
         }
     }
 
@@ -170,13 +172,18 @@ final class CutSimulation implements AutoCloseable {
     private BackupRecord withBug(BackupRecord record) {
         var changed = record.toBuilder();
         if (record.hasEvents()) {
-            changed.getEventsBuilder().getEventsBuilderList().stream().filter(Event.Builder::hasTurn).forEach(event -> {
-                if (bug == Bug.TURNS_COUNT_ONE_PARTITION) {
-                    event.getTurnBuilder().setPartitions(1).getNumberBuilder().setTerm(event.getPartition());
-                } else if (bug == Bug.TURNS_HAVE_NO_TIME) {
-                    event.getTurnBuilder().setTimestampMillis(event.getTimestampMillis());
-                }
-            });
+            changed.getEventsBuilder().getEventsBuilderList().stream()
+                    .filter(Event.Builder::hasTurn)
+                    .forEach(event -> {
+                        if (bug == Bug.TURNS_COUNT_ONE_PARTITION) {
+                            event.getTurnBuilder()
+                                    .setPartitions(1)
+                                    .getNumberBuilder()
+                                    .setTerm(event.getPartition());
+                        } else if (bug == Bug.TURNS_HAVE_NO_TIME) {
+                            event.getTurnBuilder().setTimestampMillis(event.getTimestampMillis());
+                        }
+                    });
         } else if (record.hasEnd() && bug == Bug.SNAPSHOTS_NAME_NO_TURN) {
             changed.getEndBuilder().clearNewestTurn();
         } else if (record.hasEnd() && bug == Bug.HORIZON_IS_TOO_HIGH && copy.isFollowing) {
@@ -241,7 +248,8 @@ final class CutSimulation implements AutoCloseable {
         var acknowledged = new TreeMap<>(committed);
         var rows = new TreeMap<String, String>();
         Pump.Sink<Object> sink = (origin, row) -> {
-            assertThat(rows.put(row.key().toStringUtf8(), row.value().toStringUtf8())).isNull();
+            assertThat(rows.put(row.key().toStringUtf8(), row.value().toStringUtf8()))
+                    .isNull();
             return CompletableFuture.completedStage(true);
         };
         Path directory = Files.createTempDirectory(world.temporary, "export");
@@ -288,7 +296,8 @@ final class CutSimulation implements AutoCloseable {
             var table = node.topology().getTables(0);
             var cursor = new BinlogCursor(TABLE, table.getCreatedEpoch(), partition, positions.get(partition));
             var changes = new ArrayList<Event>();
-            try (var reading = world.read(table, cursor.request(maxBytes).setUntilIndex(untilIndex).build())) {
+            try (var reading = world.read(
+                    table, cursor.request(maxBytes).setUntilIndex(untilIndex).build())) {
                 var read = cursor.read(() -> reading.next(Duration.ZERO), part -> changes.addAll(part.getEventsList()));
                 return new TableFollower.Read(partition, (BinlogCursor.Advanced) read, changes);
             }

@@ -1,10 +1,5 @@
 package io.aitta.backup;
 
-import java.util.function.LongSupplier;
-import java.util.HashSet;
-import java.util.Set;
-import io.aitta.proto.record.v1.AppliedWrites;
-import io.aitta.proto.record.v1.Turn;
 import com.google.protobuf.ByteString;
 import io.aitta.api.watch.PartitionReads;
 import io.aitta.client.AittaException;
@@ -19,8 +14,10 @@ import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.proto.record.v1.Turn;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -30,10 +27,13 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
 
 /**
  * The disk of a single node: tables of strings, each partition with its rows and its binlog. The node's real reader
@@ -167,7 +167,10 @@ final class SimulatedNode {
 
     /** Locks the keys, and commits a turn. The partitions get their write sets later. */
     void commit(String table, Map<String, String> writes, long millis) {
-        var partitions = writes.keySet().stream().map(key -> partitionOf(table, key)).distinct().toList();
+        var partitions = writes.keySet().stream()
+                .map(key -> partitionOf(table, key))
+                .distinct()
+                .toList();
         partitions.forEach(partition -> release(partition, millis));
         var turn = nextTurn();
         writes.forEach((key, value) -> {
@@ -346,6 +349,12 @@ final class SimulatedNode {
                 .filter(entry -> entry.index() > query.after() && entry.index() <= to)
                 .toList();
         return new ChangesReply.Page(
-                new ChangeLog.Changes(entries, to), partition.index, term, partition.timestampMillis, partition.slots, partition.fence, !hidesLocks && !partition.locked.isEmpty());
+                new ChangeLog.Changes(entries, to),
+                partition.index,
+                term,
+                partition.timestampMillis,
+                partition.slots,
+                partition.fence,
+                !hidesLocks && !partition.locked.isEmpty());
     }
 }

@@ -44,7 +44,8 @@ public final class ListAppends {
     private final Queue<Read> reads = new ConcurrentLinkedQueue<>();
 
     public void append(long number, Set<String> lists, Outcome outcome, long beginNanos, long endNanos) {
-        appends.add(new Append(number, lists, outcome, beginNanos, outcome == Outcome.DONE ? endNanos : Long.MAX_VALUE));
+        appends.add(
+                new Append(number, lists, outcome, beginNanos, outcome == Outcome.DONE ? endNanos : Long.MAX_VALUE));
     }
 
     public void read(Map<String, List<Long>> lists, long beginNanos, long endNanos) {
@@ -89,7 +90,8 @@ public final class ListAppends {
         all.addAll(reads);
         addRealTime(order, all);
         order.unordered().stream()
-                .filter(Timed.class::isInstance).map(Timed.class::cast)
+                .filter(Timed.class::isInstance)
+                .map(Timed.class::cast)
                 .sorted(Comparator.comparingLong(Timed::beginNanos))
                 .limit(5)
                 .forEach(timed -> problems.add("in or behind a cycle: " + timed));
@@ -99,8 +101,8 @@ public final class ListAppends {
     /** Checks that each transaction is in all of its lists once, or in none, as its outcome allows. */
     private Map<Long, Append> committedIn(Map<String, List<Long>> lists, List<String> problems) {
         var found = new HashMap<Long, List<String>>();
-        lists.forEach((name, items) ->
-                items.forEach(item -> found.computeIfAbsent(item, first -> new ArrayList<>()).add(name)));
+        lists.forEach((name, items) -> items.forEach(
+                item -> found.computeIfAbsent(item, first -> new ArrayList<>()).add(name)));
         var committed = new HashMap<Long, Append>();
         for (Append append : appends) {
             var in = found.remove(append.number);

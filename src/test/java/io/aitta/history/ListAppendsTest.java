@@ -25,7 +25,8 @@ class ListAppendsTest {
         history.append(4, BOTH, Outcome.UNKNOWN, 3, 9);
         history.read(lists(List.of(3L), List.of(3L)), 4, 5);
 
-        assertThat(history.check(lists(List.of(3L, 2L, 1L), List.of(3L, 2L, 1L)))).isEmpty();
+        assertThat(history.check(lists(List.of(3L, 2L, 1L), List.of(3L, 2L, 1L))))
+                .isEmpty();
     }
 
     @Test

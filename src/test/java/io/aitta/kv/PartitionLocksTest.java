@@ -1,6 +1,5 @@
 package io.aitta.kv;
 
-import io.aitta.common.RecoveryEpochs;
 import static io.aitta.proto.record.v1.StepOutcome.Status.FENCED;
 import static io.aitta.proto.record.v1.StepOutcome.Status.GRANTED;
 import static io.aitta.proto.record.v1.StepOutcome.Status.MOVED;
@@ -11,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.Invariant;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
@@ -116,10 +116,12 @@ class PartitionLocksTest {
     void theVersionsOfAWriteSetThatARecoveredCoordinatorHasLostAreNotIssuedAgain() {
         long granted = step(lock(1, "a")).getRevision();
 
-        step(Step.newBuilder().setTurn(Turn.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
+        step(Step.newBuilder()
+                .setTurn(Turn.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
         redis("set", "a", "1");
 
-        assertThat(LogTail.recoveryEpochOf(entry.getChanges(0).getVersion())).isGreaterThan(LogTail.recoveryEpochOf(granted));
+        assertThat(LogTail.recoveryEpochOf(entry.getChanges(0).getVersion()))
+                .isGreaterThan(LogTail.recoveryEpochOf(granted));
     }
 
     @Test

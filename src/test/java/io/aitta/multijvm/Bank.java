@@ -32,7 +32,8 @@ import java.util.stream.IntStream;
  * lists must be strictly serializable. Thread-safe.
  */
 final class Bank {
-    static final List<String> ACCOUNTS = IntStream.range(0, 16).mapToObj(i -> "account-" + i).toList();
+    static final List<String> ACCOUNTS =
+            IntStream.range(0, 16).mapToObj(i -> "account-" + i).toList();
 
     private static final int LISTS = 8;
 
@@ -62,15 +63,17 @@ final class Bank {
     }
 
     private static List<String> listsOf(long generation) {
-        return IntStream.range(0, LISTS).mapToObj(i -> "list-" + generation + "-" + i).toList();
+        return IntStream.range(0, LISTS)
+                .mapToObj(i -> "list-" + generation + "-" + i)
+                .toList();
     }
 
     private boolean transfer(AittaTable table, Random random) {
         int from = random.nextInt(ACCOUNTS.size());
         int to = (from + 1 + random.nextInt(ACCOUNTS.size() - 1)) % ACCOUNTS.size();
         long amount = 1 + random.nextInt(1_000_000);
-        var operations = new ArrayList<>(
-                List.of(Operation.increment(ACCOUNTS.get(from), -amount), Operation.increment(ACCOUNTS.get(to), amount)));
+        var operations = new ArrayList<>(List.of(
+                Operation.increment(ACCOUNTS.get(from), -amount), Operation.increment(ACCOUNTS.get(to), amount)));
         boolean isDone = append(table, random, 3, operations);
         transfers.addAndGet(isDone ? 1 : 0);
         return isDone;
@@ -86,7 +89,8 @@ final class Bank {
         long begin = System.nanoTime();
         Outcome outcome = Outcome.DONE;
         try {
-            table.transaction(Transaction.of(operations.toArray(Operation[]::new))).await();
+            table.transaction(Transaction.of(operations.toArray(Operation[]::new)))
+                    .await();
         } catch (AittaException failure) {
             failures.accept("transaction " + number + ": " + failure.messageWithReason());
             outcome = failure instanceof AittaException.OutcomeUnknown ? Outcome.UNKNOWN : Outcome.REJECTED;
@@ -126,7 +130,9 @@ final class Bank {
 
     /** The values of the keys that exist, from one transaction. */
     static Map<String, String> read(AittaTable table, List<String> keys) {
-        var result = table.transaction(Transaction.of(keys.stream().map(Operation::get).toArray(Operation[]::new))).await();
+        var result = table.transaction(
+                        Transaction.of(keys.stream().map(Operation::get).toArray(Operation[]::new)))
+                .await();
         var values = new HashMap<String, String>();
         for (int i = 0; i < keys.size(); i++) {
             Optional<VersionedValue> value = result.got(i);
@@ -138,7 +144,9 @@ final class Bank {
     }
 
     static long total(Map<String, String> values) {
-        return ACCOUNTS.stream().mapToLong(key -> Long.parseLong(values.getOrDefault(key, "0"))).sum();
+        return ACCOUNTS.stream()
+                .mapToLong(key -> Long.parseLong(values.getOrDefault(key, "0")))
+                .sum();
     }
 
     /** Must be called after the clients have stopped. */
@@ -149,7 +157,9 @@ final class Bank {
         }
         assertThat(transfers.get()).as("transfers").isPositive();
         assertThat(wrongTotals).isEmpty();
-        assertThat(history.check(lists)).as("what makes the lists not strictly serializable").isEmpty();
+        assertThat(history.check(lists))
+                .as("what makes the lists not strictly serializable")
+                .isEmpty();
     }
 
     @Override

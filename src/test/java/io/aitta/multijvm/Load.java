@@ -1,6 +1,5 @@
 package io.aitta.multijvm;
 
-import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
@@ -18,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
@@ -204,7 +204,10 @@ public final class Load implements AutoCloseable {
     }
 
     private Load begin(int operations) {
-        workers.stream().map(worker -> worker.thread).filter(thread -> thread.getState() == Thread.State.NEW).forEach(Thread::start);
+        workers.stream()
+                .map(worker -> worker.thread)
+                .filter(thread -> thread.getState() == Thread.State.NEW)
+                .forEach(Thread::start);
         try {
             awaitProgress(operations);
         } catch (AssertionError stuck) {
@@ -392,7 +395,8 @@ public final class Load implements AutoCloseable {
                 .orElseThrow();
         return served() + " operations served, " + failures.size() + " not, "
                 + history.calls().size()
-                + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; " + bank.map(used -> used + "; ").orElse("") + watcher
+                + " calls in the history, " + acknowledgedOnce.size() + " keys written once; " + tally + "; "
+                + bank.map(used -> used + "; ").orElse("") + watcher
                 + "; the slowest took " + TimeUnit.NANOSECONDS.toMillis(slowest) + " ms";
     }
 

@@ -1,7 +1,5 @@
 package io.aitta.api.keys;
 
-import io.aitta.kv.rows.SlotRanges;
-import io.aitta.common.SlotRange;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Ascii;
@@ -15,11 +13,13 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.GetOperation;

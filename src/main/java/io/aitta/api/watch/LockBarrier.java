@@ -5,9 +5,9 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -35,8 +35,8 @@ record LockBarrier(PartitionAccess partitions, PartitionId partition, long deadl
         return read(new Query.Changes(seen.index(), KeySpan.ALL, 1, true))
                 .thenCompose(reply ->
                         reply instanceof ChangesReply.Page page ? CompletableFuture.completedFuture(page) : state())
-                .thenCompose(now -> now.fence().equals(seen.fence()) ? after(now)
-                        : CompletableFuture.completedFuture(now));
+                .thenCompose(
+                        now -> now.fence().equals(seen.fence()) ? after(now) : CompletableFuture.completedFuture(now));
     }
 
     /** No entry follows the highest index, so the response is a page, whatever the binlog has retained. */

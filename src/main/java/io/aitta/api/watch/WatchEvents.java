@@ -1,16 +1,16 @@
 package io.aitta.api.watch;
 
-import io.aitta.proto.v1.TurnNumber;
-import io.aitta.proto.v1.EventTurn;
-import io.aitta.proto.record.v1.AppliedWrites;
-import io.aitta.proto.record.v1.Turn;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
+import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.proto.record.v1.Turn;
 import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.EventTurn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.proto.v1.WatchResponse;
 import java.util.ArrayList;
@@ -55,7 +55,8 @@ final class WatchEvents {
                 var event = event(partition, entry.index(), entry.changes(), change, form);
                 int inTurn = position++ - writes.getFirstChange();
                 boolean hasTurn = form != Form.ELEMENTS && inTurn >= 0 && inTurn < writes.getChanges();
-                response.addEvents(hasTurn ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
+                response.addEvents(
+                        hasTurn ? event.toBuilder().setTurn(turnOf(writes)).build() : event);
                 bytes += size;
             }
         }
@@ -64,7 +65,10 @@ final class WatchEvents {
     }
 
     static TurnNumber numberOf(Turn turn) {
-        return TurnNumber.newBuilder().setTerm(turn.getTerm()).setCounter(turn.getCounter()).build();
+        return TurnNumber.newBuilder()
+                .setTerm(turn.getTerm())
+                .setCounter(turn.getCounter())
+                .build();
     }
 
     private static EventTurn turnOf(AppliedWrites writes) {

@@ -38,7 +38,11 @@ public final class RowsAtCut implements Pump.Source<Object> {
      * @param warnings may be called from any thread
      */
     public RowsAtCut(
-            BackupSource source, String table, Path directory, Predicate<ByteString> isWanted, Consumer<String> warnings) {
+            BackupSource source,
+            String table,
+            Path directory,
+            Predicate<ByteString> isWanted,
+            Consumer<String> warnings) {
         this.source = source;
         this.table = table;
         this.directory = directory;
@@ -50,7 +54,9 @@ public final class RowsAtCut implements Pump.Source<Object> {
     @Override
     public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
         Files.createDirectories(directory);
-        int done = from.cursor().length == 0 ? 0 : Integer.parseInt(ByteString.copyFrom(from.cursor()).toStringUtf8());
+        int done = from.cursor().length == 0
+                ? 0
+                : Integer.parseInt(ByteString.copyFrom(from.cursor()).toStringUtf8());
         try (var repository = BackupRepository.in(directory)) {
             var existing = repository.catalog().manifests().stream().findFirst();
             if (existing.isEmpty() && done > 0) {
@@ -59,14 +65,19 @@ public final class RowsAtCut implements Pump.Source<Object> {
             Manifest backup = existing.isPresent() ? existing.get() : copy(repository, pump);
             var stored = backup.tables().get(0);
             while (done < stored.files().size()) {
-                write(repository, new BackupFile(backup.directory(), stored, stored.files().get(done)), pump);
+                write(
+                        repository,
+                        new BackupFile(
+                                backup.directory(), stored, stored.files().get(done)),
+                        pump);
                 pump.reached(0, ByteString.copyFromUtf8(Integer.toString(++done)));
             }
         }
     }
 
     private Manifest copy(BackupRepository repository, Pump<Object> pump) throws IOException {
-        return new BackupCreator(repository, source, Scope.of(table), progress -> pump.checkStopped(), warnings).run(true);
+        return new BackupCreator(repository, source, Scope.of(table), progress -> pump.checkStopped(), warnings)
+                .run(true);
     }
 
     private void write(BackupRepository repository, BackupFile file, Pump<Object> pump) throws IOException {
@@ -84,7 +95,8 @@ public final class RowsAtCut implements Pump.Source<Object> {
         rows.forEach((key, row) -> {
             if (!key.name().equals(current.key)) {
                 current.key = key.name();
-                current.nowMillis = startMillis + Duration.ofNanos(source.nanoTime() - startNanos).toMillis();
+                current.nowMillis = startMillis
+                        + Duration.ofNanos(source.nanoTime() - startNanos).toMillis();
             }
             long remaining = key.expiresAtMillis().orElse(Long.MAX_VALUE) - current.nowMillis;
             if (remaining > 0 && isWanted.test(key.name())) {

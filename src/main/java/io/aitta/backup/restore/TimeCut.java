@@ -1,11 +1,11 @@
 package io.aitta.backup.restore;
 
-import com.google.protobuf.ByteString;
-import java.util.HashSet;
-import java.util.Set;
 import static io.aitta.backup.ClockPeriod.TOLERANCE_MILLIS;
 
+import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.Event;
+import java.util.HashSet;
+import java.util.Set;
 
 /**
  * Divides the changes of one partition at a point in time. The order of the changes is that of the log, and the result

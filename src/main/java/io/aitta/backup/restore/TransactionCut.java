@@ -1,8 +1,8 @@
 package io.aitta.backup.restore;
 
+import io.aitta.common.Invariant;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;
-import io.aitta.common.Invariant;
 import io.aitta.transfer.Turns;
 import java.util.HashMap;
 import java.util.Map;
@@ -57,7 +57,8 @@ final class TransactionCut {
         if (!change.hasTurn() || number.equals(lastTurns.put(change.getPartition(), number))) {
             return;
         }
-        var turn = open.computeIfAbsent(number, first -> new OpenTurn(batches, change.getTurn().getPartitions()));
+        var turn = open.computeIfAbsent(
+                number, first -> new OpenTurn(batches, change.getTurn().getPartitions()));
         turn.missing--;
         Invariant.check(turn.missing >= 0, "turn %d.%d has too many write sets", number.getTerm(), number.getCounter());
         turn.starts.put(change.getPartition(), new Start(change.getIndex(), change.getTimestampMillis()));
@@ -115,7 +116,8 @@ final class TransactionCut {
     /** The cut after the last batch. */
     End end() {
         var starts = new HashMap<Integer, Start>();
-        open.values().forEach(turn -> turn.starts.forEach((id, start) -> starts.merge(id, start, TransactionCut::earlier)));
+        open.values()
+                .forEach(turn -> turn.starts.forEach((id, start) -> starts.merge(id, start, TransactionCut::earlier)));
         var firstLeftOut = new HashMap<Integer, Long>();
         starts.forEach((partition, start) -> firstLeftOut.put(partition, start.index));
         // A child has a higher number than its parent.

@@ -1,6 +1,5 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
@@ -10,6 +9,7 @@ import io.aitta.cli.text.Text;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionResponse;
+import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.Partition;
@@ -170,8 +170,9 @@ final class PartitionCommand extends CommandGroup {
         }
 
         private void warnOfHalfTransactions() {
-            boolean hasCoordinator = admin().getTopology(GetTopologyRequest.getDefaultInstance()).getTablesList().stream()
-                    .anyMatch(known -> known.getName().equals(table) && known.hasCoordinator());
+            boolean hasCoordinator =
+                    admin().getTopology(GetTopologyRequest.getDefaultInstance()).getTablesList().stream()
+                            .anyMatch(known -> known.getName().equals(table) && known.hasCoordinator());
             if (hasCoordinator) {
                 warn("after this recovery, table " + Text.quote(table) + " may hold parts of transactions across"
                         + " partitions. Check the keys that were written last, or restore the table from a backup");

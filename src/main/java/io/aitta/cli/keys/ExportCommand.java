@@ -1,14 +1,9 @@
 package io.aitta.cli.keys;
 
-import io.aitta.config.Directories;
-import io.aitta.transfer.Turns;
-import io.aitta.transfer.TurnProbe;
-import io.aitta.transfer.Checkpoint;
-import io.aitta.proto.v1.Partition;
-import io.aitta.backup.restore.RowsAtCut;
-import io.aitta.backup.BackupSource;
-import io.aitta.backup.BackupException;
 import com.google.protobuf.ByteString;
+import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.restore.RowsAtCut;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
@@ -22,13 +17,18 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
+import io.aitta.config.Directories;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Partition;
+import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.ExportFile;
 import io.aitta.transfer.KeySnapshots;
 import io.aitta.transfer.PartitionRows;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.TableRows;
+import io.aitta.transfer.TurnProbe;
+import io.aitta.transfer.Turns;
 import io.aitta.transfer.redis.RedisExporter;
 import io.aitta.transfer.redis.RedisExporter.Check;
 import io.aitta.transfer.redis.RedisExporter.Mode;
@@ -198,7 +198,8 @@ final class ExportCommand extends CliCommand {
                 .map(Partition::getPartition)
                 .toList();
         return partitions.size() > 1
-                && !TurnProbe.newestTurn(client(), settings().table(), partitions).equals(Turns.NONE);
+                && !TurnProbe.newestTurn(client(), settings().table(), partitions)
+                        .equals(Turns.NONE);
     }
 
     private void readRows(Checkpoint.State from, Pump<Object> pump) throws IOException {
@@ -206,8 +207,9 @@ final class ExportCommand extends CliCommand {
         if (hasBegun ? !Files.exists(copyDirectory()) : !needsCut()) {
             scan().read(from, pump);
             if (needsCut()) {
-                throw CommandException.rejected("the table has had its first transaction across partitions during the"
-                        + " export, so the rows may show a part of it. Start the export again, with --overwrite for a file");
+                throw CommandException.rejected(
+                        "the table has had its first transaction across partitions during the"
+                                + " export, so the rows may show a part of it. Start the export again, with --overwrite for a file");
             }
             return;
         }
@@ -215,7 +217,8 @@ final class ExportCommand extends CliCommand {
         var start = Values.utf8(prefix == null ? "" : prefix);
         var source = BackupSource.of(client(), settings().timeout());
         try {
-            new RowsAtCut(source, settings().table(), directory, key -> key.startsWith(start), this::warn).read(from, pump);
+            new RowsAtCut(source, settings().table(), directory, key -> key.startsWith(start), this::warn)
+                    .read(from, pump);
         } catch (BackupException e) {
             throw CommandException.rejected("the export's copy of the table in " + Text.quote(directory.toString())
                     + " has failed: " + e.getMessage());

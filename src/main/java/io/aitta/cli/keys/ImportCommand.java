@@ -1,6 +1,5 @@
 package io.aitta.cli.keys;
 
-import io.aitta.common.Feature;
 import com.google.common.io.CountingInputStream;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
@@ -15,6 +14,7 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
+import io.aitta.common.Feature;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Table;

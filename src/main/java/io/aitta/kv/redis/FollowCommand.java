@@ -1,10 +1,10 @@
 package io.aitta.kv.redis;
 
-import io.aitta.kv.space.KeySpace;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.v1.RedisReply;

@@ -1,8 +1,7 @@
 package io.aitta.kv.redis;
 
 import static java.util.Objects.requireNonNull;
-import java.util.TreeMap;
-import java.util.NavigableMap;
+
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -16,6 +15,8 @@ import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 
 /**
  * {@code REPLAY run [FROM source key first-slot last-slot] after (position count argument ...) ...} is Aitta's own
@@ -149,18 +150,24 @@ public final class ReplayCommand {
 
     /** Runs the commands in a trial, so that the coordinator fetches their rows together. */
     private void findRows(List<Change> changes, TableSettings table, KeySpace keys) {
-        keys.ignoringExpiry(() -> changes.stream().filter(change -> !change.arguments.isEmpty()).forEach(change -> {
-            var command = commandOf(change.arguments);
-            var definition = commands.find(command);
-            if (definition != null) {
-                // An error means nothing here, because a trial guesses the rows that it lacks.
-                definition.runNested(command, table, keys);
-            }
-        }));
+        keys.ignoringExpiry(() -> changes.stream()
+                .filter(change -> !change.arguments.isEmpty())
+                .forEach(change -> {
+                    var command = commandOf(change.arguments);
+                    var definition = commands.find(command);
+                    if (definition != null) {
+                        // An error means nothing here, because a trial guesses the rows that it lacks.
+                        definition.runNested(command, table, keys);
+                    }
+                }));
     }
 
     private void replayAcross(
-            NavigableMap<Integer, Following> states, int source, List<Change> changes, TableSettings table, KeySpace keys) {
+            NavigableMap<Integer, Following> states,
+            int source,
+            List<Change> changes,
+            TableSettings table,
+            KeySpace keys) {
         keys.ignoringExpiry(() -> changes.stream()
                 .filter(change -> !change.arguments.isEmpty())
                 .filter(change -> change.position > LiveImportState.positionOf(stateOf(change, states), source))
@@ -168,7 +175,8 @@ public final class ReplayCommand {
         long last = changes.get(changes.size() - 1).position;
         states.forEach((slot, state) -> keys.setFollowingOf(
                 slot,
-                LiveImportState.withPosition(state, source, Math.max(last, LiveImportState.positionOf(state, source)))));
+                LiveImportState.withPosition(
+                        state, source, Math.max(last, LiveImportState.positionOf(state, source)))));
     }
 
     /** The state of the partition that would have run a command before a split: that of its first key. */

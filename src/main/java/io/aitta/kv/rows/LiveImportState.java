@@ -1,11 +1,11 @@
 package io.aitta.kv.rows;
 
-import java.util.List;
-import java.util.TreeMap;
-import java.util.NavigableMap;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
+import java.util.List;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * The state of a live import ({@code import --follow}) in one partition: its position in the replication stream of
@@ -49,7 +49,8 @@ public final class LiveImportState {
      * The states of a table's partitions, by their first slots, after changes of its coordinator. A change of the state
      * names its partition by a slot.
      */
-    public static NavigableMap<Integer, Following> after(NavigableMap<Integer, Following> before, List<Change> changes) {
+    public static NavigableMap<Integer, Following> after(
+            NavigableMap<Integer, Following> before, List<Change> changes) {
         var states = new TreeMap<>(before);
         for (Change change : changes) {
             if (change.hasFollowing() && change.hasSlots()) {

@@ -1,6 +1,5 @@
 package io.aitta.kv.space;
 
-import java.util.NavigableMap;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -22,6 +21,7 @@ import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.BiConsumer;

@@ -1,7 +1,5 @@
 package io.aitta.kv.turns;
 
-import io.aitta.proto.record.v1.Following;
-import java.util.NavigableMap;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.primitives.Ints;
@@ -18,6 +16,7 @@ import io.aitta.kv.rows.RowReader.NotCached;
 import io.aitta.kv.turns.TurnMessage.ReadRows;
 import io.aitta.kv.turns.TurnMessage.Stepped;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.PartitionIndex;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SessionRecord;
@@ -28,6 +27,7 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;

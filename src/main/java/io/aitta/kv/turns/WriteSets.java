@@ -1,9 +1,9 @@
 package io.aitta.kv.turns;
 
-import io.aitta.kv.rows.SlotRanges;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.Turn;
@@ -28,8 +28,8 @@ public final class WriteSets {
 
     public void add(Change change) {
         if (change.hasFollowing()) {
-            rows.partitionsOf(SlotRanges.decode(change.getSlots()))
-                    .forEach(partition -> of(partition).addChanges(change.toBuilder().clearSlots()));
+            rows.partitionsOf(SlotRanges.decode(change.getSlots())).forEach(partition -> of(partition)
+                    .addChanges(change.toBuilder().clearSlots()));
             return;
         } else if (change.getKind() != Change.Kind.RANGE_DELETED) {
             of(rows.partitionOf(change.getKey())).addChanges(change);

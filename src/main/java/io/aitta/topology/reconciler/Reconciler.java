@@ -275,7 +275,8 @@ public final class Reconciler {
             return Term.ZERO;
         }
         // The table's count includes this recovery, and no group has a recovery epoch above it.
-        int recoveries = topology.table(recovered.table()).orElseThrow().message().getRecoveries();
+        int recoveries =
+                topology.table(recovered.table()).orElseThrow().message().getRecoveries();
         return Term.firstOfRecoveryEpoch(Math.max(0, recoveries - 1));
     }
 

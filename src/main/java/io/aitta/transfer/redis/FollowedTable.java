@@ -1,9 +1,8 @@
 package io.aitta.transfer.redis;
 
-import com.google.common.collect.Lists;
-import java.util.HashSet;
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.common.KeyHash;
@@ -20,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -295,7 +295,8 @@ final class FollowedTable {
         for (Command command : write.commands) {
             if (command.words.isEmpty()) {
                 continue;
-            } else if (command.slot == ALL_SLOTS || RedisTransaction.word(command.words, 0).equals("SORT")) {
+            } else if (command.slot == ALL_SLOTS
+                    || RedisTransaction.word(command.words, 0).equals("SORT")) {
                 return true;
             }
             RedisTransaction.keysOf(command.words)
@@ -308,7 +309,9 @@ final class FollowedTable {
     private void sendAcross(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
         var admitted = new ArrayList<Write>();
         for (Write write : writes) {
-            var commands = write.commands.stream().filter(command -> rules.admits(source, command)).toList();
+            var commands = write.commands.stream()
+                    .filter(command -> rules.admits(source, command))
+                    .toList();
             if (!commands.isEmpty()) {
                 admitted.add(new Write(write.position, commands));
             }
@@ -316,10 +319,18 @@ final class FollowedTable {
         if (admitted.isEmpty()) {
             return;
         }
-        var arguments = new ArrayList<>(
-                Element.of("REPLAY", run, "ACROSS", source, range.last(), within(range).size()).items());
-        within(range).forEach(partition ->
-                arguments.addAll(Element.of(partition.slots.first(), partition.confirmedFor(source)).items()));
+        var arguments = new ArrayList<>(Element.of(
+                        "REPLAY",
+                        run,
+                        "ACROSS",
+                        source,
+                        range.last(),
+                        within(range).size())
+                .items());
+        within(range)
+                .forEach(partition ->
+                        arguments.addAll(Element.of(partition.slots.first(), partition.confirmedFor(source))
+                                .items()));
         sendReplay(window, source, range, admitted, withChanges(arguments, admitted));
     }
 

@@ -306,8 +306,9 @@ final class ImportState implements Closeable {
         if (table == null) {
             table = open(database, List.of());
             if (!isCluster && target.isSharded(table.name()) && !target.hasTransactionsAcrossPartitions()) {
-                throw new TransferFailure("table '" + table.name() + "' is sharded; --follow from a single Redis server"
-                        + " needs transactions across partitions. Finalize the cluster's upgrade, or use a single-partition table");
+                throw new TransferFailure(
+                        "table '" + table.name() + "' is sharded; --follow from a single Redis server"
+                                + " needs transactions across partitions. Finalize the cluster's upgrade, or use a single-partition table");
             }
             table.claim();
             storeGeneration(table);

@@ -1,11 +1,9 @@
 package io.aitta.transfer.redis;
 
-import io.aitta.transfer.TurnProbe;
-import com.google.common.collect.Maps;
-import io.aitta.transfer.TableFollower;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaClient;
@@ -34,6 +32,8 @@ import io.aitta.transfer.BinlogCursor;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.PartitionRows;
 import io.aitta.transfer.Pump;
+import io.aitta.transfer.TableFollower;
+import io.aitta.transfer.TurnProbe;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
@@ -644,7 +644,8 @@ public final class RedisExporter {
             var next = state();
             var changes = new ArrayList<Event>();
             for (var read : reads) {
-                next = next.afterChanges(read.partition(), read.result(), read.changes().size());
+                next = next.afterChanges(
+                        read.partition(), read.result(), read.changes().size());
                 changes.addAll(read.changes());
             }
             if (next.equals(state)) {
@@ -657,7 +658,9 @@ public final class RedisExporter {
             redis.commit(next).keySet().forEach(copiedAt::remove);
             state = next;
             bytes += changes.stream().mapToLong(Event::getSerializedSize).sum();
-            if (next.follows() && next.hasAllSlots() && reads.stream().anyMatch(read -> read.result().isCutOff())) {
+            if (next.follows()
+                    && next.hasAllSlots()
+                    && reads.stream().anyMatch(read -> read.result().isCutOff())) {
                 listener.followed(next.rows(), lag());
             }
         }

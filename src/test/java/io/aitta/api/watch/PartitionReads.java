@@ -1,6 +1,5 @@
 package io.aitta.api.watch;
 
-import java.util.concurrent.TimeUnit;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -8,6 +7,7 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /** Lets the simulators of other packages serve a backup with the node's real reader. */
 public final class PartitionReads {
@@ -15,7 +15,8 @@ public final class PartitionReads {
 
     /** @param partitions must respond at once */
     public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
-        var reader = new PartitionReader(partitions, id, request, Release.CURRENT.maxVersion(), TimeUnit.HOURS.toNanos(1));
+        var reader =
+                new PartitionReader(partitions, id, request, Release.CURRENT.maxVersion(), TimeUnit.HOURS.toNanos(1));
         var records = new ArrayList<BackupRecord>();
         do {
             records.add(reader.next().toCompletableFuture().join().orElseThrow());

@@ -1,19 +1,18 @@
 package io.aitta.cli.keys;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.HashSet;
-import java.time.Duration;
-import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.aitta.Await;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -21,13 +20,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A bank makes transfers all the time. Its total is 0 wherever an import, an export or a restore has copied it. */
 @Tag("slow")
 class WholeTransactionsTest extends LiveImportFixture {
-    private static final List<String> ACCOUNTS = IntStream.range(0, 16).mapToObj(i -> "account" + i).toList();
+    private static final List<String> ACCOUNTS =
+            IntStream.range(0, 16).mapToObj(i -> "account" + i).toList();
 
     /** How many different states a reader must have checked. */
     private static final int STATES = 10;
@@ -74,8 +75,12 @@ class WholeTransactionsTest extends LiveImportFixture {
     }
 
     private static List<?> checkedBalances(RespClient client) {
-        var balances = (List<?>) client.call(Stream.concat(Stream.of("MGET"), ACCOUNTS.stream()).toArray(String[]::new));
-        assertThat(balances.stream().filter(Objects::nonNull).mapToLong(balance -> Long.parseLong((String) balance)).sum())
+        var balances = (List<?>)
+                client.call(Stream.concat(Stream.of("MGET"), ACCOUNTS.stream()).toArray(String[]::new));
+        assertThat(balances.stream()
+                        .filter(Objects::nonNull)
+                        .mapToLong(balance -> Long.parseLong((String) balance))
+                        .sum())
                 .as("the total of %s", balances)
                 .isZero();
         return balances;
@@ -116,7 +121,9 @@ class WholeTransactionsTest extends LiveImportFixture {
         splitTable("default", 4);
         try (var transfers = new Transfers(aitta.redisAddress())) {
             succeed("export " + file);
-            assertThat(balancesIn(file)).isNotEmpty().matches(all -> all.stream().mapToLong(Long::longValue).sum() == 0);
+            assertThat(balancesIn(file))
+                    .isNotEmpty()
+                    .matches(all -> all.stream().mapToLong(Long::longValue).sum() == 0);
             assertThat(directory.resolve("bank.jsonl.aitta-copy")).doesNotExist();
 
             succeed("backup create " + directory.resolve("backup") + " --table default");
@@ -127,10 +134,14 @@ class WholeTransactionsTest extends LiveImportFixture {
 
             try (var exporter = new RunningCommand(shell, export + " --follow")) {
                 // A write from after the last partition's copy shows that the first copy has ended.
-                exporter.await("all slots are copied", () -> String.valueOf(redis.client().call("GET", "aitta:export")).contains("16384"));
+                exporter.await("all slots are copied", () -> String.valueOf(
+                                redis.client().call("GET", "aitta:export"))
+                        .contains("16384"));
                 for (String mark : List.of("1", "2")) {
                     table.call("MSET", "a", mark, "b", mark);
-                    exporter.await("a later write arrives", () -> mark.equals(redis.client().call("GET", "a")));
+                    exporter.await(
+                            "a later write arrives",
+                            () -> mark.equals(redis.client().call("GET", "a")));
                 }
                 audit(exporter, redis.client());
                 splitTable("default", 8);

@@ -19,8 +19,10 @@ final class Accounts {
     private static final List<ByteString> ALL = IntStream.range(0, COUNT)
             .mapToObj(i -> ByteString.copyFromUtf8("account-" + i))
             .toList();
-    private static final List<ByteString> PAYERS = ALL.stream().filter(Accounts::isInLowerHalf).toList();
-    private static final List<ByteString> PAYEES = ALL.stream().filter(key -> !isInLowerHalf(key)).toList();
+    private static final List<ByteString> PAYERS =
+            ALL.stream().filter(Accounts::isInLowerHalf).toList();
+    private static final List<ByteString> PAYEES =
+            ALL.stream().filter(key -> !isInLowerHalf(key)).toList();
 
     /** The payer of all transfers with a hot key. */
     static final ByteString HOT = PAYERS.get(0);
@@ -47,7 +49,9 @@ final class Accounts {
     static void checkTotal(AittaTable table) {
         long total = Lists.partition(ALL, 500).stream()
                 .flatMap(keys -> table.multiGet(keys).await().stream())
-                .mapToLong(read -> read instanceof ReadOutcome.Found found ? Long.parseLong(found.value().utf8()) : 0)
+                .mapToLong(read -> read instanceof ReadOutcome.Found found
+                        ? Long.parseLong(found.value().utf8())
+                        : 0)
                 .sum();
         if (total != 0) {
             throw new IllegalStateException("the accounts of table " + table.name() + " add up to " + total);

@@ -1,7 +1,5 @@
 package io.aitta.integrations.compare;
 
-import io.etcd.jetcd.api.Compare.CompareTarget;
-import io.etcd.jetcd.api.TxnResponse;
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
@@ -9,6 +7,7 @@ import io.aitta.cli.node.NodePlan;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.etcd.jetcd.api.Compare.CompareTarget;
 import io.etcd.jetcd.api.KVGrpc;
 import io.etcd.jetcd.api.MaintenanceGrpc;
 import io.etcd.jetcd.api.PutRequest;
@@ -18,6 +17,7 @@ import io.etcd.jetcd.api.RequestOp;
 import io.etcd.jetcd.api.StatusRequest;
 import io.etcd.jetcd.api.StatusResponse;
 import io.etcd.jetcd.api.TxnRequest;
+import io.etcd.jetcd.api.TxnResponse;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import java.io.Closeable;
@@ -86,12 +86,14 @@ final class EtcdStore implements PlainStore, Closeable {
     /** Moves 1 from one account to another. etcd cannot add, so this reads both, and retries if either has changed. */
     CompletionStage<Void> transfer(ByteString payer, ByteString payee) {
         var read = TxnRequest.newBuilder();
-        List.of(payer, payee).forEach(key -> read.addSuccess(RequestOp.newBuilder().setRequestRange(range(key))));
+        List.of(payer, payee)
+                .forEach(key -> read.addSuccess(RequestOp.newBuilder().setRequestRange(range(key))));
         return stage(kv.txn(read.build())).thenCompose(found -> transfer(payer, payee, read.getSuccessList(), found));
     }
 
     /** A failed attempt returns the current balances, so a retry costs one round trip. */
-    private CompletionStage<Void> transfer(ByteString payer, ByteString payee, List<RequestOp> reads, TxnResponse found) {
+    private CompletionStage<Void> transfer(
+            ByteString payer, ByteString payee, List<RequestOp> reads, TxnResponse found) {
         var write = TxnRequest.newBuilder().addAllFailure(reads);
         addChange(write, payer, found.getResponses(0).getResponseRange(), -1);
         addChange(write, payee, found.getResponses(1).getResponseRange(), 1);

@@ -36,7 +36,11 @@ final class ScalingCompare implements Callable<Integer> {
     private static final int VALUE_BYTES = 1_000;
     private static final int KEYS_AT_ONCE = 200;
 
-    @Option(names = "--rate", paramLabel = "N", defaultValue = "1000", description = "Requests a second (default: ${DEFAULT-VALUE}).")
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            defaultValue = "1000",
+            description = "Requests a second (default: ${DEFAULT-VALUE}).")
     private int rate;
 
     @Option(
@@ -136,7 +140,9 @@ final class ScalingCompare implements Callable<Integer> {
         if (random.nextInt(100) < percentTransfers) {
             return Accounts.transfer(data, Accounts.payer());
         }
-        return random.nextBoolean() ? data.get(key(random.nextInt(keys))) : data.set(key(random.nextInt(keys)), value());
+        return random.nextBoolean()
+                ? data.get(key(random.nextInt(keys)))
+                : data.set(key(random.nextInt(keys)), value());
     }
 
     private static ByteString key(int number) {

@@ -35,7 +35,10 @@ final class TableCluster implements AutoCloseable {
             var endpoints = IntStream.range(0, servers.nodes())
                     .mapToObj(node -> NodePlan.HOST + ":" + servers.port(node, "grpc"))
                     .collect(Collectors.joining(","));
-            client = AittaClient.builder().endpoints(endpoints).deadline(Trial.TIMEOUT).build();
+            client = AittaClient.builder()
+                    .endpoints(endpoints)
+                    .deadline(Trial.TIMEOUT)
+                    .build();
         } catch (IOException | RuntimeException | AssertionError failure) {
             servers.close();
             throw failure;
@@ -48,7 +51,10 @@ final class TableCluster implements AutoCloseable {
 
     /** Returns when the table has served a transfer. */
     AittaTable create(String name, int partitions) {
-        var request = CreateTableRequest.newBuilder().setName(name).setPartitions(partitions).setReplicas(REPLICAS);
+        var request = CreateTableRequest.newBuilder()
+                .setName(name)
+                .setPartitions(partitions)
+                .setReplicas(REPLICAS);
         client.admin().createTable(request.build());
         var table = client.table(name);
         Accounts.transfer(table, Accounts.HOT).toCompletableFuture().join();
@@ -74,7 +80,9 @@ final class TableCluster implements AutoCloseable {
 
     /** By node, the CPU time of its process so far. */
     List<Duration> cpuTimes() {
-        return processes.stream().map(process -> process.info().totalCpuDuration().orElseThrow()).toList();
+        return processes.stream()
+                .map(process -> process.info().totalCpuDuration().orElseThrow())
+                .toList();
     }
 
     @Override

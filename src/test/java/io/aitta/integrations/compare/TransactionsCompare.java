@@ -76,7 +76,9 @@ final class TransactionsCompare implements Callable<Integer> {
             warmUps.forEach(load -> load.run(CLIENTS, 0, options.warmUp.dividedBy(warmUps.size())));
             double inOne = measure("Aitta, one partition", payer -> Accounts.transfer(one, payer));
             double inTwo = measure("Aitta, two partitions", payer -> Accounts.transfer(two, payer));
-            note("With %d clients and random keys, two partitions reach %.0f %% of the rate of one.", CLIENTS, 100 * inTwo / inOne);
+            note(
+                    "With %d clients and random keys, two partitions reach %.0f %% of the rate of one.",
+                    CLIENTS, 100 * inTwo / inOne);
             measureWritesBesideTransfers(two);
             cluster.servers.requireAlive();
             measureGap(cluster, two);
@@ -93,15 +95,25 @@ final class TransactionsCompare implements Callable<Integer> {
     private static RequestLoad writes(AittaTable table, int percentTransfers) {
         return new RequestLoad(() -> ThreadLocalRandom.current().nextInt(100) < percentTransfers
                 ? Accounts.transfer(table, Accounts.payer())
-                : table.set(ByteString.copyFromUtf8("key-" + ThreadLocalRandom.current().nextInt(Accounts.COUNT)), VALUE));
+                : table.set(
+                        ByteString.copyFromUtf8(
+                                "key-" + ThreadLocalRandom.current().nextInt(Accounts.COUNT)),
+                        VALUE));
     }
 
     private void measureWritesBesideTransfers(AittaTable two) {
         double alone = 0;
         double beside = 0;
         for (int round = 0; round < ROUNDS; round++) {
-            alone += writes(two, 0).run(CLIENTS, 0, options.duration.dividedBy(ROUNDS)).perSecond() / ROUNDS;
-            beside += 0.99 * writes(two, 1).run(CLIENTS, 0, options.duration.dividedBy(ROUNDS)).perSecond() / ROUNDS;
+            alone += writes(two, 0)
+                            .run(CLIENTS, 0, options.duration.dividedBy(ROUNDS))
+                            .perSecond()
+                    / ROUNDS;
+            beside += 0.99
+                    * writes(two, 1)
+                            .run(CLIENTS, 0, options.duration.dividedBy(ROUNDS))
+                            .perSecond()
+                    / ROUNDS;
         }
         note(
                 "%d clients make %,.0f single-key writes a second in two partitions. If 1 %% of their requests are"
@@ -112,7 +124,8 @@ final class TransactionsCompare implements Callable<Integer> {
     private void measureGap(TableCluster cluster, AittaTable two) {
         // The keys a and b are in different halves of the slots.
         var transfer = Transaction.of(Operation.increment("a", 1), Operation.increment("b", -1));
-        try (var writer = new GapWriter(() -> two.transaction(transfer).await().incremented(0).value())) {
+        try (var writer = new GapWriter(
+                () -> two.transaction(transfer).await().incremented(0).value())) {
             Await.until("a transfer succeeds", Trial.TIMEOUT, writer::hasWritten);
             int node = cluster.coordinatorOf(two.name());
             writer.take();
@@ -142,7 +155,8 @@ final class TransactionsCompare implements Callable<Integer> {
                 hot.run(1, 0, options.duration),
                 hot.run(CLIENTS, 0, options.duration));
         var cells = new ArrayList<>(List.of(name));
-        reports.forEach(report -> cells.add(Report.format("%,.0f (%s)", report.perSecond(), WanOptions.latencies(report))));
+        reports.forEach(
+                report -> cells.add(Report.format("%,.0f (%s)", report.perSecond(), WanOptions.latencies(report))));
         System.err.println(String.join(" | ", cells));
         Report.row(table, cells);
         return reports.get(1).perSecond();

@@ -68,7 +68,8 @@ class ForcedTopologyTest {
                 .as("the recoveries of a table whose coordinator is replaced")
                 .isEqualTo(2)
                 .isEqualTo((int) forced.coordinatorOf("t").orElseThrow().term().recoveryEpoch());
-        assertThat(force(old, Map.of(t(0), LOWER)).tablesThatMayHaveHalfTransactions()).contains("t");
+        assertThat(force(old, Map.of(t(0), LOWER)).tablesThatMayHaveHalfTransactions())
+                .contains("t");
         assertThat(forced.removed())
                 .extracting(RemovedNodeRecord::getClusterEndpoint)
                 .containsExactly(cluster.node("n1").message().getClusterEndpoint(), "", "");

@@ -1,10 +1,10 @@
 package io.aitta.partition.replica.binlog;
 
-import io.aitta.proto.record.v1.Effects;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;

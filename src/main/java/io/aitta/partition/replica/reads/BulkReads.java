@@ -294,7 +294,13 @@ public final class BulkReads implements BulkReader {
         if (found.isPresent()) {
             var locks = upTo.getLocks();
             return new ChangesReply.Page(
-                    found.get(), index, upTo.getAppliedTerm(), upTo.getTimestampMillis(), SlotRanges.of(upTo), locks.getTurn(), locks.getAll() || locks.getKeysCount() > 0);
+                    found.get(),
+                    index,
+                    upTo.getAppliedTerm(),
+                    upTo.getTimestampMillis(),
+                    SlotRanges.of(upTo),
+                    locks.getTurn(),
+                    locks.getAll() || locks.getKeysCount() > 0);
         }
         long keptAfter = replica.changes().keptAfter();
         var now = replica.store().applyState();

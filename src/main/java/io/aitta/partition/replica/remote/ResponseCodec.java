@@ -165,7 +165,13 @@ final class ResponseCodec {
                         slots);
             case CHANGES ->
                 new ChangesReply.Page(
-                        decode(result.getChanges()), index, result.getTerm(), result.getTimestampMillis(), slots, result.getFence(), result.getLocked());
+                        decode(result.getChanges()),
+                        index,
+                        result.getTerm(),
+                        result.getTimestampMillis(),
+                        slots,
+                        result.getFence(),
+                        result.getLocked());
             case SEARCH -> new SearchReply.Answered(result.getSearch());
             case KEPT_AFTER -> new ChangesReply.Kept(result.getKeptAfter(), index, slots);
             case ESTIMATE ->

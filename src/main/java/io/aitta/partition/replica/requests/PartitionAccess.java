@@ -1,6 +1,5 @@
 package io.aitta.partition.replica.requests;
 
-import io.aitta.proto.record.v1.Turn;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
@@ -16,6 +15,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.Turn;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.storage.rocksdb.ReplicaStore;

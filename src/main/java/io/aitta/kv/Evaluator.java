@@ -334,11 +334,12 @@ public final class Evaluator {
     }
 
     /**
-     * Whether some lane has not yet responded to a liveness check (see {@link Waiters}). While this is true, the caller
+     * Whether some lane has not yet responded to a liveness check ({@link Waiters}) or a wake-up ({@link WakeUps}).
+     * While this is true, the caller
      * must call {@link #countSilence} periodically.
      */
     public boolean hasAskedLane() {
-        return waiters.hasAskedLane();
+        return waiterService.awaitsResponse();
     }
 
     /**
@@ -349,7 +350,7 @@ public final class Evaluator {
      *     the primary itself was paused
      */
     public void countSilence(long millis) {
-        waiters.countSilence(millis);
+        waiterService.countSilence(millis);
     }
 
     /** Whether a lane has polled or registered a waiter, and has not been forgotten since. */

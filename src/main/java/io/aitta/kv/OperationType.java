@@ -79,6 +79,7 @@ record OperationType(
         addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OperationType::neverRun);
         addKeyless(KindCase.STEP, operation -> operation.getStep().hasTurn(), OperationType::neverRun);
         addKeyless(KindCase.STEP_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
+        addKeyless(KindCase.WAKE_UP_USED, operation -> true, (operation, keys, outcome) -> outcome.setCanceled(true));
         addKeyless(KindCase.KIND_NOT_SET, operation -> false, OperationType::neverRun);
     }
 

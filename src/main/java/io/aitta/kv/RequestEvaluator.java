@@ -252,6 +252,9 @@ final class RequestEvaluator {
     }
 
     private Verdict add(Operation operation, boolean mayDefer) {
+        if (operation.hasWakeUpUsed()) {
+            return waiters.onUsed(operation.getWakeUpUsed(), entry);
+        }
         // Check the slots before looking up the session: the remembered outcome may come from an attempt that
         // covered fewer slots.
         if (operation.hasSlots() && !operation.getSlots().equals(SlotRanges.encode(entry.slots()))) {

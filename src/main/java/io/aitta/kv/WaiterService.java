@@ -10,10 +10,13 @@ import io.aitta.proto.record.v1.Deliveries;
 import io.aitta.proto.record.v1.Locks;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RememberedOutcome;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.Waiting;
+import io.aitta.proto.record.v1.WakeUp;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ValueType;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -25,6 +28,8 @@ import java.util.function.Predicate;
  * decide whose turn it is. The operation that makes an element available serves the oldest waiter in the same entry,
  * unless the waiter's node must first show that it is alive. The result stays in the {@link Mailboxes} until the
  * waiter's lane has polled it.
+ *
+ * <p>A waiter that stands in for a command with keys in several partitions is woken instead of served: see {@link WakeUps}.
  *
  * <p>Guarantee: a waiter is served at most once, because its result is in the same entry as its pop, and a waiter whose
  * result is in the mailbox cannot register again. Not thread-safe.
@@ -43,11 +48,14 @@ final class WaiterService {
     private static final Outcome CANCELED =
             Outcome.newBuilder().setCanceled(true).build();
 
+    private static final Outcome WOKEN = Outcome.newBuilder().setWoken(true).build();
+
     /** A lane that has not been heard from for this long is considered gone, and its waiters are forgotten. */
     private static final long LANE_TIMEOUT_MILLIS = 30_000;
 
     private final Waiters waiters;
     private final Mailboxes mailboxes;
+    private final WakeUps wakeUps = new WakeUps();
     private final String ownNode;
     private final Predicate<Waiters.Lane> isStale = this::isStale;
 
@@ -98,6 +106,9 @@ final class WaiterService {
             }
             return entry.answer(CANCELED);
         }
+        if (operation.hasWakeUp()) {
+            release(operation.getWakeUp());
+        }
         // This operation shows that its lane is alive, which may release elements that were held for older waiters.
         // Serve those waiters first.
         return serve(entry) ? runOrBlock(operation, lane, since, mayDefer, entry) : Delayed.ENTRY_FULL;
@@ -116,6 +127,20 @@ final class WaiterService {
             return entry.answerUnsuccessful(execution);
         }
         boolean foundNothing = foundNothing(ran.outcome());
+        if (operation.hasWakeUp()) {
+            // A stand-in has no effect, and its node has checked its arguments.
+            entry.rollBack();
+            var standIn =
+                    DataCommands.blocking(operation.getRedis().getCommands(0)).orElseThrow();
+            if (foundNothing || isReserved(operation.getWakeUp().getKey(), operation, standIn, entry)) {
+                return block(operation, lane, since, standIn, entry);
+            }
+            var verdict = entry.answer(WOKEN);
+            if (verdict instanceof Verdict.Answered) {
+                wakeUps.reserve(operation.getWakeUp(), standIn);
+            }
+            return verdict;
+        }
         // Only a command that has replied nil or has written is known to have valid arguments, which blocking() parses.
         var blocking = foundNothing || entry.hasWritten()
                 ? DataCommands.blocking(operation.getRedis().getCommands(0))
@@ -125,6 +150,10 @@ final class WaiterService {
         } else if (blocking.isEmpty() || !foundNothing) {
             return keep(ran.outcome(), entry);
         }
+        return block(operation, lane, since, blocking.get(), entry);
+    }
+
+    private Verdict block(Operation operation, Waiters.Lane lane, long since, Blocking blocking, EntryBuilder entry) {
         if (waiters.isFull()) {
             entry.rollBack();
             return entry.answer(Rejected.outcome(
@@ -134,7 +163,7 @@ final class WaiterService {
         // Keep the writes although the command blocks: XREADGROUP may have created its consumer.
         var verdict = keep(waiting(lane, since), entry);
         if (verdict instanceof Verdict.Answered) {
-            waiters.add(lane, operation.getWait().getWaiter(), operation, blocking.get(), since);
+            waiters.add(lane, operation.getWait().getWaiter(), operation, blocking, since);
         }
         return verdict;
     }
@@ -198,6 +227,10 @@ final class WaiterService {
             deliver(waiter, TRY_AGAIN, entry);
             return true;
         }
+        if (isReserved(waiters.nextKey(), waiter.operation(), waiter.blocking(), entry)) {
+            waiters.foundNothing();
+            return true;
+        }
         var execution = entry.execute(waiter.operation(), false);
         if (execution instanceof Execution.Failed failed) {
             return deliverIfItFits(waiter, failed.rejection(), entry);
@@ -209,6 +242,12 @@ final class WaiterService {
         if (foundNothing(ran.outcome())) {
             entry.rollBack();
             waiters.foundNothing();
+            return true;
+        }
+        if (waiter.operation().hasWakeUp()) {
+            entry.rollBack();
+            wakeUps.reserve(waiter.operation().getWakeUp(), waiter.blocking());
+            deliver(waiter, WOKEN.toByteArray(), entry);
             return true;
         }
         if (entry.hasWritten() && !expiresSoon(ran.outcome(), entry) && waiters.hold(isStale)) {
@@ -251,6 +290,50 @@ final class WaiterService {
         entry.countDelivery(outcome);
         var lane = waiter.lane();
         mailboxes.deliver(lane.id, lane.deliveredBelow, waiter.id(), outcome, entry.timestampMillis());
+    }
+
+    // ---- wake-ups -----------------------------------------------------------------------------------------------
+
+    /** Whether all elements of a key for which a command competes are reserved for commands that were woken. */
+    private boolean isReserved(ByteString key, Operation waiting, Blocking command, EntryBuilder entry) {
+        long reserved = wakeUps.isEmpty() ? 0 : wakeUps.reserved(key, command);
+        if (reserved == 0 || command.type() == ValueType.VALUE_TYPE_STREAM) {
+            // One XREADGROUP may take all new entries, so a group has one wake-up at a time.
+            return reserved > 0;
+        }
+        var count = RedisCommand.newBuilder()
+                .addArguments(ByteString.copyFromUtf8(command.type() == ValueType.VALUE_TYPE_LIST ? "llen" : "zcard"))
+                .addArguments(key);
+        var operation =
+                Operation.newBuilder().setRedis(waiting.getRedis().toBuilder().setCommands(0, count));
+        var execution = entry.execute(operation.build(), false);
+        entry.rollBack();
+        return execution instanceof Execution.Ran ran
+                && ran.outcome().getRedis().getInteger() <= reserved;
+    }
+
+    /** Handles a node's report that it has used a wake-up. The element, if it is still there, goes to the next waiter. */
+    Verdict onUsed(WakeUp wakeUp, EntryBuilder entry) {
+        var verdict = entry.answer(CANCELED);
+        release(wakeUp);
+        return verdict;
+    }
+
+    private void release(WakeUp wakeUp) {
+        if (wakeUps.release(wakeUp)) {
+            waiters.retry(wakeUp.getKey());
+        }
+    }
+
+    /** See {@link Evaluator#hasAskedLane}. */
+    boolean awaitsResponse() {
+        return waiters.hasAskedLane() || !wakeUps.isEmpty();
+    }
+
+    /** See {@link Evaluator#countSilence}. */
+    void countSilence(long millis) {
+        waiters.countSilence(millis);
+        wakeUps.age(millis).forEach(waiters::retry);
     }
 
     // ---- polls --------------------------------------------------------------------------------------------------

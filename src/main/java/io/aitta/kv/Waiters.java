@@ -337,6 +337,20 @@ final class Waiters {
         return ready.isEmpty() ? null : nextQueue().waiters.first();
     }
 
+    /** The key whose element the {@link #next} waiter may get. */
+    ByteString nextKey() {
+        return nextQueue().key;
+    }
+
+    /** Has the waiters of a key tried again, because an element that was reserved for another waiter may be free. */
+    void retry(ByteString key) {
+        for (var queue : queues.getOrDefault(key, Map.of()).values()) {
+            if (!held.contains(queue)) {
+                ready.add(queue);
+            }
+        }
+    }
+
     private Queue nextQueue() {
         return ready.iterator().next();
     }

@@ -58,6 +58,8 @@
  *       aborted with {@code WRONG_PARTITION} ({@code MeteredRows}), and the client's node redirects it.
  *   <li><b>The entry is a barrier.</b> Until it is applied, the primary evaluates nothing and does not use its lease
  *       ({@code Proposer}).
+ *   <li><b>No lock spans a split.</b> The primary appends the entry only while it holds no locks of the table's
+ *       coordinator, whose Steps yield until then.
  *   <li><b>A child writes no binlog before the store is flushed</b>, so a crash cannot leave it with votes but without
  *       rows.
  *   <li><b>A child without data waits</b> while an ancestor on its node may still own its slots. A split never
@@ -79,6 +81,8 @@
  *   <li>Which entries the binlogs retain, and when a snapshot is cheaper: {@code BinlogRetention}, {@code RetentionPlan}.
  *   <li>Whether a watch can be resumed: {@code ChangeLog}, {@code WatchStage}.
  *   <li>Whether a replica may serve a read: {@code ReadGate}, {@code StalenessTracker}.
+ *   <li>Whether a read waits for a locked key: {@code ReadLocks}, {@code ReadQueue}; when a primary asks for the release,
+ *       {@code LockWatch}.
  *   <li>How long a scan keeps its snapshot: {@code OpenScans}.
  * </ul>
  */

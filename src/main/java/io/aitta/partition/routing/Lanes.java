@@ -127,25 +127,9 @@ final class Lanes {
 
     /** See {@link io.aitta.partition.replica.requests.PartitionAccess#await}. */
     Wait await(Write write, long deadlineNanos, Consumer<WriteReply> observer) {
-        var table = tableOf(write);
-        var waiter = new QueuedWait(write, deadlineNanos, response -> observer.accept(response.reply()));
-        table.change(() -> table.add(waiter));
-        return new Wait() {
-            @Override
-            public boolean hasBegun() {
-                return waiter.since != 0;
-            }
-
-            @Override
-            public void cancel(long cancelDeadlineNanos) {
-                table.change(() -> waiter.cancel(cancelDeadlineNanos));
-            }
-
-            @Override
-            public void abandon(long cancelDeadlineNanos) {
-                table.change(() -> waiter.abandon(cancelDeadlineNanos, table));
-            }
-        };
+        var command = new BlockedCommand(tableOf(write), write, deadlineNanos, observer);
+        command.start();
+        return command;
     }
 
     /** Reports that a partition's primary has loaded the rows of a connection's deferred writes. */

@@ -55,6 +55,9 @@ final class TableLanes {
     private final CrossingScripts crossingScripts = new CrossingScripts();
     private final StreamOrder streamOrder = new StreamOrder();
 
+    /** The blocked commands that the next sweep must visit. */
+    private final Set<BlockedCommand> toSweep = new LinkedHashSet<>();
+
     private boolean isClosed;
 
     /** The actions to run once the lock is released: sending batches, and passing responses to callers. */
@@ -156,6 +159,10 @@ final class TableLanes {
         effects.add(effect);
     }
 
+    void atNextSweep(BlockedCommand command) {
+        toSweep.add(command);
+    }
+
     void markReady(Lane lane) {
         ready.add(lane);
     }
@@ -220,7 +227,7 @@ final class TableLanes {
         return requireNonNull(lane.slots).contains(slots) ? lane : null;
     }
 
-    private boolean hasCoordinator() {
+    boolean hasCoordinator() {
         return node.placements.hasCoordinator(first);
     }
 
@@ -307,6 +314,8 @@ final class TableLanes {
         boolean isGone = node.placements.isGone(first);
         apply(null, () -> {
             isClosed = isGone;
+            toSweep.forEach(command -> later(command::sweep));
+            toSweep.clear();
             List.copyOf(lanes.values()).forEach(lane -> run(lane, isGone ? Lane::close : Lane::sweep));
         });
         if (!isIdle()) {

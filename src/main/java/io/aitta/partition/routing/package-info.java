@@ -46,6 +46,10 @@
  * to the lane's poll and awaits the next one, which shows that the node is alive. If a result reaches its node but no
  * client, the node returns the elements with a write of its own ({@code QueuedPutBack}).
  *
+ * <p><b>A blocking command with keys in several partitions</b> has a stand-in at each key, which the primary only wakes, one
+ * for each element ({@code WakeUps}). The command then tries its pop as a transaction ({@code SpanningWait}). A command
+ * that waits in one partition changes to this way when a split divides its keys ({@code BlockedCommand}).
+ *
  * <p><b>A lane that breaks an invariant is replaced</b>, and the node keeps running. {@code OpenWrites} knows every
  * caller that has no response yet: a write that was ever sent gets an unknown outcome, and any other write is rejected.
  * The fresh lane continues the write session, so its first batch fences the old lane's batches, and it cancels the old

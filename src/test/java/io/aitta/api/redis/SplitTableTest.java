@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.api.Eventually;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import java.util.ArrayList;
@@ -76,6 +77,34 @@ class SplitTableTest extends RedisNodeFixture {
         }
     }
 
+    @Test
+    void blockingCommandsWaitForKeysOfSeveralPartitions() {
+        var redis = connectToSplitTable();
+        var first = block(redis, 1, "BLPOP a b 0");
+        var second = block(redis, 2, "BLMOVE b c LEFT LEFT 0");
+        var sorted = block(redis, 3, "BZPOPMIN c1 d 0");
+        expect(send(redis, "RPUSH b x y z", "ZADD d 1 m"), "3", "1");
+        expect(sorted, "[d, m, 1]");
+        assertThat(List.of(first.reply().toString(), second.reply().toString()))
+                .isIn(List.of("[b, x]", "y"), List.of("[b, y]", "x"));
+        expect(send(redis, "BLMPOP 0 2 a b LEFT", "BRPOP a b 0.01", "LLEN c"), "[b, [z]]", "null", "1");
+
+        expect(send(redis, "XGROUP CREATE a g $ MKSTREAM", "XGROUP CREATE b g $ MKSTREAM"), "OK", "OK");
+        var reader = block(redis, 1, "XREAD BLOCK 0 STREAMS a b $ $");
+        var consumer = block(redis, 2, "XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >");
+        expect(send(redis, "XADD b 1-1 f v"), "1-1");
+        expect(reader, "[[b, [[1-1, [f, v]]]]]");
+        expect(consumer, "[[b, [[1-1, [f, v]]]]]");
+    }
+
+    /** Sends a blocking command on a new connection, and waits until the node has so many blocked clients. */
+    private RespClient block(RespClient observer, int blocked, String command) {
+        var connection = send(connect(), command);
+        Eventually.holds(() ->
+                assertThat(observer.call("INFO", "clients")).asString().contains("blocked_clients:" + blocked + "\r"));
+        return connection;
+    }
+
     /** A writer counts in a, b, c and d, in that order. So a reader must never see a key ahead of an earlier one. */
     @Test
     @Tag("slow")
@@ -91,12 +120,18 @@ class SplitTableTest extends RedisNodeFixture {
             var writer = connect();
             var reader = connect();
             writer.call("MSET", "a", "0", "b", "0", "c", "0", "d", "0");
+            var popper = block(writer, 1, "BLPOP {a}1 {b}1 {c}1 0");
+            var mover = block(writer, 2, "BLMOVE {b}2 {a}1 LEFT LEFT 0");
             var loads = List.of(
                     repeat(continues, round -> count(writer, round)), repeat(continues, round -> check(reader, round)));
             SplitRedis.split(aitta.client(), table);
             continues.set(false);
             loads.forEach(CompletableFuture::join);
 
+            // The split has divided the keys of the blocked commands.
+            writer.call("RPUSH", "{b}2", "job");
+            expect(mover, "job");
+            expect(popper, "[{a}1, job]");
             assertThat(writer.call("INFO")).asString().contains("cluster_enabled:0", "redis_mode:standalone");
             assertThat((List<?>) ((List<?>) writer.call("SCAN", "0", "COUNT", "100")).get(1))
                     .hasSize(4);

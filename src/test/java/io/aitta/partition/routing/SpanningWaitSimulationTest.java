@@ -1,0 +1,29 @@
+package io.aitta.partition.routing;
+
+import io.aitta.Seeds;
+import io.aitta.Tier;
+import io.aitta.partition.routing.SpanningWorld.Bug;
+import io.aitta.partition.routing.SpanningWorld.Weather;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * A blocking command with keys in several partitions loses no wake-up and no element, and one element wakes one waiter. To run
+ * more worlds, use {@code -Daitta.spanning.seeds=1000}.
+ */
+@Tag("simulation")
+class SpanningWaitSimulationTest {
+    @ParameterizedTest
+    @EnumSource
+    void allInvariantsHoldForEverySeed(Weather weather) {
+        Seeds.each(Tier.seeds("aitta.spanning.seeds", 2, 10, 1_000), seed -> new SpanningWorld(seed, weather, Bug.NONE)
+                .run());
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void findsEveryPlantedBug(Bug planted) {
+        Seeds.find(planted, 1, 50, seed -> new SpanningWorld(seed, planted.shownBy, planted).run());
+    }
+}

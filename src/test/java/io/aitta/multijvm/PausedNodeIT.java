@@ -31,7 +31,7 @@ class PausedNodeIT {
     void aNodePausedUntilItsRemovalServesNoStaleReadAndRejoinsByItself() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var table = stage.ownTable();
-        try (var load = Load.on(cluster, table, stage.random())) {
+        try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             var paused = cluster.orchestrator();
             Await.until(paused + " has primaries", Duration.ofSeconds(60), () -> cluster.primariesOn(paused) > 0);
             var stale = StaleReader.of(paused, cluster, table, stage.random());
@@ -70,7 +70,7 @@ class PausedNodeIT {
     void aNodePausedSlightlyLongerThanItsLeaseReadsNothingStale() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var table = stage.ownTable();
-        try (var load = Load.on(cluster, table, stage.random())) {
+        try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             for (int i = 0; i < ROUNDS + (load.failures().isEmpty() ? SPARE_ROUNDS : 0); i++) {
                 var paused = cluster.withMostPrimaries();
                 var stale = StaleReader.of(paused, cluster, table, stage.random());

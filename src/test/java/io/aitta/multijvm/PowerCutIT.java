@@ -17,7 +17,7 @@ class PowerCutIT {
     void everyAcknowledgedWriteSurvivesAPowerCutOfAllNodes() {
         var cluster = stage.cluster(Cluster.Plan.of(3).withLoopDisks().with("aitta.table.default-partitions=4"))
                 .start();
-        try (var load = Load.on(cluster, "default", stage.random())) {
+        try (var load = Load.on(cluster, "default", stage.random()).withTransactions(stage.random())) {
             cluster.killAll();
             cluster.nodes().forEach(node -> cluster.diskOf(node).cutPower());
             stage.say("all nodes have lost power, and their control files are lost");

@@ -44,7 +44,7 @@ class SplitIT {
 
     @Test
     void noRequestFailsWhileATableSplits() {
-        try (var load = Load.on(cluster, TABLE, stage.random(), Timing.allowed(Duration.ofSeconds(10)))) {
+        try (var load = Load.on(cluster, TABLE, stage.random(), Timing.allowed(Duration.ofSeconds(10))).withTransactions(stage.random())) {
             load.takeSlowest();
             load.awaitProgress();
             stage.say(
@@ -64,7 +64,7 @@ class SplitIT {
 
     @Test
     void noWriteIsLostOrAppliedTwiceWhileNodesAreKilled() {
-        try (var load = Load.on(cluster, TABLE, stage.random())) {
+        try (var load = Load.on(cluster, TABLE, stage.random()).withTransactions(stage.random())) {
             killWhileSplitting(cluster.withMostPrimaries(), Tier.amount(4, 8), load);
             killWhileSplitting(cluster.orchestrator(), Tier.amount(16, 64), load);
             verify(load);

@@ -42,7 +42,7 @@ class SplitNetworkIT {
     void onlyTheMajorityServesAndAllNodesAgreeOnceTheLinkIsHealed() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         var table = stage.ownTable();
-        try (var load = Load.on(cluster, table, stage.random())) {
+        try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             var lonely = cluster.withMostPrimaries();
             var stale = StaleReader.of(lonely, cluster, table, stage.random());
             var watch = KvGrpc.newBlockingStub(lonely.channel())
@@ -76,7 +76,7 @@ class SplitNetworkIT {
     void aBrokenLinkBetweenTwoOfThreeNodesBlocksNoClient() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         var table = stage.ownTable();
-        try (var load = Load.on(cluster, table, stage.random())) {
+        try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             var one = cluster.node(1 + stage.random().nextInt(3));
             var other = cluster.allBut(one).get(stage.random().nextInt(2));
             stage.say("cuts %s and %s", one, other);
@@ -97,7 +97,7 @@ class SplitNetworkIT {
     void brokenConnectionsLoseNoAcknowledgedWrite() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         var table = stage.ownTable();
-        try (var load = Load.on(cluster, table, stage.random())) {
+        try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             for (int i = 0; i < 5; i++) {
                 var one = cluster.node(1 + stage.random().nextInt(3));
                 cluster.allBut(one).forEach(other -> cluster.resetConnections(one, other));

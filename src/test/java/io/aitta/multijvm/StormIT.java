@@ -38,7 +38,7 @@ class StormIT {
         var heavy = new HeavyClient(cluster, new Random(stage.random().nextLong()));
         var faults = new RandomFaults(cluster, stage.random(), fault -> stage.say("%s", fault));
         try (var servers = LossyServers.before(cluster, stage.random());
-                var load = Load.withRedis(cluster, "default", stage.random(), 2)) {
+                var load = Load.withRedis(cluster, "default", stage.random(), 2).withTransactions(stage.random())) {
             servers.beginToLose();
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(SECONDS);
             try (var restless =

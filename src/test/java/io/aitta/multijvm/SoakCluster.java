@@ -187,7 +187,8 @@ final class SoakCluster implements AutoCloseable {
 
     private void loadWithFaults(String table) {
         var faults = new RandomFaults(cluster, random, fault -> log.say("%s", fault));
-        try (var load = Load.paced(cluster, table, random, REDIS_CLIENTS, applications, options.rate(), TIMEOUT).withTransactions(random)) {
+        try (var load = Load.paced(cluster, table, random, REDIS_CLIENTS, applications, options.rate(), TIMEOUT)
+                .withTransactions(random)) {
             // An admin command for about every 500 operations.
             var longestPause = Duration.ofSeconds(1_000).dividedBy(Math.min(options.rate(), 1_000));
             try (var restless = Restless.on(cluster, table, new Random(random.nextLong()), longestPause)) {

@@ -44,7 +44,8 @@ class SplitIT {
 
     @Test
     void noRequestFailsWhileATableSplits() {
-        try (var load = Load.on(cluster, TABLE, stage.random(), Timing.allowed(Duration.ofSeconds(10))).withTransactions(stage.random())) {
+        try (var load = Load.on(cluster, TABLE, stage.random(), Timing.allowed(Duration.ofSeconds(10)))
+                .withTransactions(stage.random())) {
             load.takeSlowest();
             load.awaitProgress();
             stage.say(

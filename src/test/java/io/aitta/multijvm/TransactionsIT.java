@@ -1,7 +1,5 @@
 package io.aitta.multijvm;
 
-import java.util.ArrayList;
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
@@ -24,7 +22,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -59,14 +59,21 @@ class TransactionsIT {
 
     @Test
     void theTotalHoldsThroughFaultsAndInRestoresToRandomTimes() throws IOException {
-        cluster = FAULTS == 0 ? stage.shared(Cluster.Plan.of(3)) : stage.cluster(Cluster.Plan.of(3).withCuttableLinks()).start();
+        cluster = FAULTS == 0
+                ? stage.shared(Cluster.Plan.of(3))
+                : stage.cluster(Cluster.Plan.of(3).withCuttableLinks()).start();
         client = cluster.client(LIMIT);
-        client.admin().createTable(CreateTableRequest.newBuilder().setName(TABLE).setPartitions(2).build());
+        client.admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(TABLE)
+                        .setPartitions(2)
+                        .build());
         var options = new ContinuousBackup.Options(Scope.of(TABLE), Duration.ofMillis(500), Optional.empty());
         RestorableRanges.Range range;
         try (var repository = BackupRepository.in(location);
                 var load = Load.on(cluster, TABLE, stage.random()).withTransactions(stage.random());
-                var backup = new ContinuousBackup(repository, BackupSource.of(client, Duration.ofSeconds(5)), options, listener())) {
+                var backup = new ContinuousBackup(
+                        repository, BackupSource.of(client, Duration.ofSeconds(5)), options, listener())) {
             var running = CompletableFuture.runAsync(() -> run(backup), task -> new Thread(task, "backup").start());
             try {
                 awaitRestorable(repository);
@@ -80,15 +87,22 @@ class TransactionsIT {
             }
         }
         var states = new HashSet<Map<String, String>>();
-        stage.random().longs(RESTORES, range.fromMillis(), range.toMillis()).forEach(millis -> states.add(restore(millis)));
-        stage.say("%d restores between %s have the right total, and %d different states", RESTORES, range, states.size());
+        stage.random()
+                .longs(RESTORES, range.fromMillis(), range.toMillis())
+                .forEach(millis -> states.add(restore(millis)));
+        stage.say(
+                "%d restores between %s have the right total, and %d different states", RESTORES, range, states.size());
         assertThat(states).hasSizeGreaterThan(1);
         drop(TABLE);
         drop("restored");
     }
 
     private void disturb(Load load) {
-        client.admin().splitTable(SplitTableRequest.newBuilder().setName(TABLE).setPartitions(4).build());
+        client.admin()
+                .splitTable(SplitTableRequest.newBuilder()
+                        .setName(TABLE)
+                        .setPartitions(4)
+                        .build());
         Await.until("the table has split", LIMIT, () -> {
             load.awaitProgress(4);
             return cluster.partitionsOf(TABLE) == 4;
@@ -148,7 +162,8 @@ class TransactionsIT {
     /** Waits until the present can be restored. No fault may have left a gap. */
     private RestorableRanges.Range awaitRestorable(BackupRepository repository) {
         long now = System.currentTimeMillis();
-        Await.until("the backup reaches the present", LIMIT, () -> rangesOf(repository).stream().anyMatch(range -> range.toMillis() >= now));
+        Await.until("the backup reaches the present", LIMIT, () -> rangesOf(repository).stream()
+                .anyMatch(range -> range.toMillis() >= now));
         var ranges = rangesOf(repository);
         assertThat(ranges).hasSize(1);
         return ranges.get(0);
@@ -166,13 +181,15 @@ class TransactionsIT {
 
     private Map<String, String> restore(long millis) {
         var result = new Shell(cluster.node(1).endpoint().toString())
-                .runLine("--timeout 60s restore " + location + " -t " + TABLE + " --as restored --partitions 1 --overwrite"
-                        + " --until " + Instant.ofEpochMilli(millis));
+                .runLine("--timeout 60s restore " + location + " -t " + TABLE
+                        + " --as restored --partitions 1 --overwrite" + " --until " + Instant.ofEpochMilli(millis));
         assertThat(result.status()).as(result.err()).isZero();
         assertThat(result.err()).doesNotContain("parts of transactions");
         var balances = Bank.read(client.table("restored"), Bank.ACCOUNTS);
         assertThat(balances).isNotEmpty();
-        assertThat(Bank.total(balances)).as("the total at %s", Instant.ofEpochMilli(millis)).isZero();
+        assertThat(Bank.total(balances))
+                .as("the total at %s", Instant.ofEpochMilli(millis))
+                .isZero();
         return balances;
     }
 

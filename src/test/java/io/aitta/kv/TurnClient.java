@@ -97,7 +97,11 @@ final class TurnClient {
 
     private void begin() {
         int choice = world.random.nextInt(40);
-        if (choice < 6) {
+        if (world.isMostlyLocal) {
+            var readAll = IntStream.range(0, KEYS).mapToObj(key -> new Command(Verb.READ, key, 0, 0));
+            add(id == 0 ? readAll.toList() : List.of(command(choice < 4 ? Verb.DELETE : Verb.PUSH)), false, null);
+            send(route());
+        } else if (choice < 6) {
             read(call(List.of(command(Verb.READ)), false), found -> next());
         } else if (choice < 12) {
             watch();

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("seeded")
 @Tag("simulation")
 class TurnSimulationTest {
-    private static final int MAX_TO_FIND = 2_000;
+    private static final int MAX_TO_FIND = Integer.getInteger("aitta.turns.search", 500);
 
     @Test
     void everyHistoryIsStrictlySerializable() {

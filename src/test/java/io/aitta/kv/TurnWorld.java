@@ -47,6 +47,12 @@ final class TurnWorld {
     /** The topology as the nodes know it, after a delay. */
     SlotMap slotMap;
 
+    /**
+     * Whether only one client uses the coordinator, and only to read. A new primary then leaves partitions alone for
+     * longer, so a deposed one gets further.
+     */
+    final boolean isMostlyLocal;
+
     boolean hasFaults = true;
     long nanos;
 
@@ -65,6 +71,7 @@ final class TurnWorld {
         lossRate = pick(List.of(0.0, 0.01, 0.04));
         delayRate = pick(List.of(0.01, 0.05, 0.2));
         faultPauseMillis = pick(List.of(100, 400, 1500));
+        isMostlyLocal = seed % 4 == 0;
         int count = 2 + random.nextInt(2);
         for (int id = 0; id < count; id++) {
             topology.put(id, SlotRange.evenPart(id, count));
@@ -79,7 +86,7 @@ final class TurnWorld {
         var clients = IntStream.range(0, CLIENTS)
                 .mapToObj(id -> new TurnClient(this, id))
                 .toList();
-        clients.forEach(client -> client.start(30));
+        clients.forEach(client -> client.start(isMostlyLocal ? 80 : 30));
         injectFaults();
         BooleanSupplier areDone = () -> clients.stream().allMatch(TurnClient::isDone);
         runUntil(areDone, 12_000);
@@ -126,7 +133,7 @@ final class TurnWorld {
     }
 
     private void injectFault(TurnPartition partition) {
-        switch (random.nextInt(10)) {
+        switch (random.nextInt(isMostlyLocal ? 4 : 10)) {
             case 0, 1, 2 -> coordinator.failOver();
             case 3, 4, 5 -> partition.failOver(random.nextInt(100) * MILLI);
             case 6 -> partition.failOver(random.nextInt(chance(0.05) ? 14_000 : 600) * MILLI);

@@ -8,6 +8,7 @@ import io.aitta.common.SlotMap;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.Evaluator.Result;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.turns.Linger;
 import io.aitta.kv.turns.Participants;
 import io.aitta.kv.turns.StoredWriteSets;
 import io.aitta.kv.turns.TurnMessage;
@@ -40,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Coordinator {
 
-    public static final long TICK_NANOS = 20_000_000;
+    public static final long TICK_NANOS = 10_000_000;
 
     private sealed interface State {}
 
@@ -60,6 +61,7 @@ public final class Coordinator {
     private final Participants participants;
     private final StoredWriteSets stored;
     private final LogClock clock;
+    private final Linger linger = new Linger();
 
     private State state = new Idle();
     private LogTail tail;
@@ -112,6 +114,7 @@ public final class Coordinator {
             var pool = settings.heap().pool(HeapShare.SESSIONS);
             sessions = new SessionTable(store, tail.slots(), sessionFloorMillis, settings.sessionLimits(), pool);
         }
+        linger.onBatch(nanos());
         clock.advanceToMicros(nowMicros);
         sessions.evictUnused(clock.millis());
         var capacity = new EntryBuilder.Capacity(maxBytes, maxOperations);
@@ -129,7 +132,9 @@ public final class Coordinator {
         if (state instanceof Evaluating evaluating && evaluating.turn.proceed(messages, nowMicros)) {
             state = new Evaluated(evaluating.turn);
         }
-        participants.addSteps(messages, nanos());
+        if (!linger.holdsBack(nanos())) {
+            participants.addSteps(messages, nanos());
+        }
         return messages;
     }
 
@@ -170,6 +175,7 @@ public final class Coordinator {
         tail = committing.built.tail();
         participants.committed(committing.built.writeSets());
         committing.turn.close();
+        linger.onCommit(nanos());
         state = new Idle();
         return committing.turn.summary();
     }

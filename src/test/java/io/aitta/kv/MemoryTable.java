@@ -99,6 +99,7 @@ final class MemoryTable {
         assertThat(result.bugs()).isEmpty();
         store.write(EffectsCodec.decode(result.entry()));
         turns.add(coordinator.applied());
+        nanos += Coordinator.TICK_NANOS;
         exchange();
         return result;
     }

@@ -117,7 +117,7 @@ final class TurnCoordinator {
                             new Request(null, List.of(Operations.removeExpired(1))), (outcomes, index) -> {}));
                 }
                 proceed();
-                world.after(Coordinator.TICK_NANOS, this::tick);
+                world.after(2 * Coordinator.TICK_NANOS, this::tick);
             }
         }
 

@@ -9,6 +9,7 @@
  *       {@code Holding} for each partition, and keeps the rows in a {@code RowCopy}.
  *   <li>{@code WriteSets} divides a turn's changes among the partitions, and {@code StoredWriteSets} keeps them in the
  *       coordinator's own store.
+ *   <li>{@code Linger} decides whether the release of a turn's locks waits for the next batch.
  * </ul>
  *
  * <p>Nothing here sends a message or reads a clock. Requests to partitions are returned as {@code TurnMessage}s.

@@ -1,0 +1,60 @@
+package io.aitta.kv.turns;
+
+import java.util.OptionalLong;
+
+/**
+ * Decides whether the coordinator waits a moment for its next batch before it releases the locks of a committed turn.
+ *
+ * <p>Under load, a lane sends its next batch as soon as it has the outcomes of the previous one. If the coordinator
+ * waits for that batch, one Step delivers the write set and takes the new locks. Otherwise each partition commits two entries in
+ * a row. But if no batch comes, requests for the locked keys have waited in vain. So the coordinator lingers only after a
+ * series of quick batches, and each disappointment doubles the length that the series must have. Not thread-safe.
+ */
+public final class Linger {
+
+    /** A batch is quick if it begins within this time after the previous commit. */
+    private static final long QUICK_NANOS = 5_000_000;
+
+    private static final int MIN_SERIES = 2;
+
+    /** A client that always reads its keys after a series of transactions waits in at most one of this many turns. */
+    private static final int MAX_SERIES = 128;
+
+    private int requiredSeries = MIN_SERIES;
+
+    /** The number of quick batches in a row. */
+    private long series;
+
+    /** When the last turn was committed; empty once a batch has begun, or the time for a quick batch has passed. */
+    private OptionalLong committedNanos = OptionalLong.empty();
+
+    public void onCommit(long nowNanos) {
+        committedNanos = OptionalLong.of(nowNanos);
+    }
+
+    public void onBatch(long nowNanos) {
+        // A late batch that finds the Steps still held back has been worth the wait.
+        boolean isQuick = committedNanos.isPresent() && (series >= requiredSeries || isEarly(nowNanos));
+        series = isQuick ? series + 1 : 0;
+        committedNanos = OptionalLong.empty();
+        if (series > requiredSeries && (series - requiredSeries) % (MAX_SERIES / 2) == 0) {
+            requiredSeries = Math.max(MIN_SERIES, requiredSeries / 2);
+        }
+    }
+
+    /** Whether the Steps that only release locks must wait. The caller must ask again soon. */
+    public boolean holdsBack(long nowNanos) {
+        if (committedNanos.isEmpty() || series < requiredSeries) {
+            return false;
+        } else if (isEarly(nowNanos)) {
+            return true;
+        }
+        committedNanos = OptionalLong.empty();
+        requiredSeries = Math.min(MAX_SERIES, 2 * requiredSeries);
+        return false;
+    }
+
+    private boolean isEarly(long nowNanos) {
+        return nowNanos - committedNanos.getAsLong() < QUICK_NANOS;
+    }
+}

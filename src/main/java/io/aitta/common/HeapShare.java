@@ -37,7 +37,7 @@ public enum HeapShare {
     /** Writes that wait to be appended to a replica's log. When the share is full, further writes are rejected. */
     WRITE_QUEUES(6),
     /**
-     * The effects of uncommitted log entries. When the share is full, a primary appends an entry only after its
+     * The effects of uncommitted log entries, and the write sets that coordinators have yet to deliver. When the share is full, a primary appends an entry only after its
      * previous entry has committed, and the new entry is charged to {@link #LARGE_WRITES} unless it has only a few
      * kilobytes.
      */

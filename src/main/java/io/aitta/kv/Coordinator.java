@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotMap;
@@ -63,6 +64,9 @@ public final class Coordinator {
     private final LogClock clock;
     private final Linger linger = new Linger();
 
+    /** For the write sets that are not acknowledged yet. A turn's rows and changes claim {@link WorkMemory}. */
+    private final HeapPool.Charge writeSetMemory;
+
     private State state = new Idle();
     private LogTail tail;
     private long sessionFloorMillis;
@@ -89,6 +93,7 @@ public final class Coordinator {
         var writeSets = StoredWriteSets.read(store);
         stored = new StoredWriteSets(writeSets);
         participants = new Participants(term, partitions, writeSets);
+        writeSetMemory = settings.heap().pool(HeapShare.UNCOMMITTED).newCharge();
         tail = LogTail.of(applied, settings.recoveryEpoch());
         clock = new LogClock(applied.getTimestampMillis());
         sessionFloorMillis = applied.getSessionFloorMillis();
@@ -135,6 +140,7 @@ public final class Coordinator {
         if (!linger.holdsBack(nanos())) {
             participants.addSteps(messages, nanos());
         }
+        writeSetMemory.set(participants.unacknowledgedBytes());
         return messages;
     }
 
@@ -236,6 +242,7 @@ public final class Coordinator {
 
     /** Releases the memory of the turn and of the sessions. */
     public void close() {
+        writeSetMemory.set(0);
         if (state instanceof Evaluating evaluating) {
             evaluating.turn.close();
         } else if (state instanceof Evaluated evaluated) {

@@ -52,7 +52,9 @@ class CoordinatorTest {
 
         assertThat(texts(outcomes.get(2).getRedis())).containsExactly(null, "1");
         assertThat(table.messages).extracting(TurnMessage::partition).containsExactly(0, 1, 0, 1);
-        assertThat(outcomes.get(0).getLockedAtList()).extracting(PartitionIndex::getPartition).containsExactly(0, 1);
+        assertThat(outcomes.get(0).getLockedAtList())
+                .extracting(PartitionIndex::getPartition)
+                .containsExactly(0, 1);
         assertThat(table.partitions.get(1).read(b)).contains("1");
         assertThat(table.partitions).noneMatch(partition -> LockedKeys.holdsAny(partition.applied.getLocks()));
     }
@@ -79,16 +81,24 @@ class CoordinatorTest {
     void oneRequestWithVeryManyKeysLocksWholePartitions() {
         var pairs = IntStream.range(0, 6_000).boxed().flatMap(i -> Stream.of("k" + i, "v"));
 
-        assertThat(table.run(Stream.concat(Stream.of("mset"), pairs).toArray()).hasRejected()).isFalse();
+        assertThat(table.run(Stream.concat(Stream.of("mset"), pairs).toArray()).hasRejected())
+                .isFalse();
         assertThat(table.steps()).noneMatch(step -> step.getKeysCount() > 0);
         assertThat(lastTurn().roundTrips()).isLessThanOrEqualTo(2);
-        assertThat(table.partitions.stream().mapToInt(each -> each.values().size()).sum()).isEqualTo(6_000);
+        assertThat(table.partitions.stream()
+                        .mapToInt(each -> each.values().size())
+                        .sum())
+                .isEqualTo(6_000);
     }
 
     @Test
     void aPopFetchesLittleOfALargeCollectionAndAUnionFewRoundTrips() {
         var members = IntStream.range(0, 5_000).boxed().flatMap(i -> Stream.of(i, "member" + i));
-        table.partitions.get(0).apply(MemoryTable.NOW_MILLIS, write(Stream.concat(Stream.of("zadd", a), members).toArray()));
+        table.partitions
+                .get(0)
+                .apply(
+                        MemoryTable.NOW_MILLIS,
+                        write(Stream.concat(Stream.of("zadd", a), members).toArray()));
         long before = table.partitions.get(0).readBytes;
 
         table.run("zmpop", 2, b, a, "max");
@@ -100,13 +110,17 @@ class CoordinatorTest {
 
     @Test
     void aRetriedBatchGetsItsFirstOutcomesAlsoWithinOneTurn() {
-        var stamp = SessionStamp.newBuilder().setClientId(ByteString.copyFromUtf8("lane")).setSequence(1);
-        var batch = new Request(stamp.build(), List.of(write(Commands.multi(List.of(command("incr", a), command("incr", b))))));
+        var stamp = SessionStamp.newBuilder()
+                .setClientId(ByteString.copyFromUtf8("lane"))
+                .setSequence(1);
+        var batch = new Request(
+                stamp.build(), List.of(write(Commands.multi(List.of(command("incr", a), command("incr", b))))));
 
         var responses = new ArrayList<>(table.turn(batch, batch).responses());
         responses.addAll(table.turn(batch).responses());
 
-        assertThat(responses).hasSize(3).allSatisfy(outcomes -> assertThat(outcomes).containsExactly(responses.get(0).get(0)));
+        assertThat(responses).hasSize(3).allSatisfy(outcomes -> assertThat(outcomes)
+                .containsExactly(responses.get(0).get(0)));
         assertThat(table.partitions.get(0).read(a)).contains("1");
     }
 
@@ -134,7 +148,8 @@ class CoordinatorTest {
         table.run("mset", a, 1, c, 1);
         table.idleFor(6_000);
 
-        var rejected = table.run(script("redis.call('set', '" + a + "', 1) redis.pcall('set', '" + c + "', 1)")).getRejected();
+        var rejected = table.run(script("redis.call('set', '" + a + "', 1) redis.pcall('set', '" + c + "', 1)"))
+                .getRejected();
 
         assertThat(rejected.getReason()).isEqualTo(ErrorReason.NO_QUORUM);
         assertThat(rejected.getMessage()).contains("partition 2", "6 s", "its nodes cannot be reached", "no effect");
@@ -146,7 +161,8 @@ class CoordinatorTest {
     @Test
     void aChainOfDependentKeysEndsAtTheTimeLimitAndDoesNotHoldBackEarlierOutcomes() {
         table.run(script("for n = 1, 500 do redis.call('set', 'k' .. n, 'k' .. (n + 1)) end"));
-        byte[] chase = script("redis.call('set', '" + a + "', 1) local k = 'k1' while k do k = redis.call('get', k) end");
+        byte[] chase =
+                script("redis.call('set', '" + a + "', 1) local k = 'k1' while k do k = redis.call('get', k) end");
         table.messageNanos = 100_000_000;
 
         assertThat(table.runAll(List.of(write("mget", a, b), chase))).hasSize(1);
@@ -168,10 +184,14 @@ class CoordinatorTest {
     @Tag("slow")
     void aRequestThatReadsTooMuchIsRejected() {
         // The rows share one array, so they take no memory until the coordinator copies them.
-        byte[] row = StoredValue.newBuilder().setValue(ByteString.copyFrom(new byte[16 << 10])).build().toByteArray();
+        byte[] row = StoredValue.newBuilder()
+                .setValue(ByteString.copyFrom(new byte[16 << 10]))
+                .build()
+                .toByteArray();
         IntStream.range(0, 10_000)
                 .mapToObj(i -> RowLayout.value(ByteString.copyFromUtf8("k" + i)))
-                .forEach(key -> table.partitions.get(RowLayout.bucketOf(key) / 64).rows.put(key, row));
+                .forEach(key ->
+                        table.partitions.get(RowLayout.bucketOf(key) / 64).rows.put(key, row));
 
         assertThat(table.run("keys", "*").getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(table.memory.usedBytes()).isZero();
@@ -213,16 +233,22 @@ class CoordinatorTest {
             var split = new MemoryTable(1 + random.nextInt(8));
             var single = new MemoryState();
             for (int round = 0; round < 100; round++) {
-                var batch = Stream.generate(() -> write(randomCommand(random))).limit(1 + random.nextInt(5)).toList();
+                var batch = Stream.generate(() -> write(randomCommand(random)))
+                        .limit(1 + random.nextInt(5))
+                        .toList();
                 var expected = single.apply(MemoryTable.NOW_MILLIS, batch);
                 var actual = new ArrayList<Outcome>();
                 while (actual.size() < batch.size()) {
                     actual.addAll(split.runAll(batch.subList(actual.size(), batch.size())));
                 }
-                assertThat(actual.stream().map(outcome -> outcome.toBuilder().clearLockedAt().build())).isEqualTo(expected);
+                assertThat(actual.stream()
+                                .map(outcome ->
+                                        outcome.toBuilder().clearLockedAt().build()))
+                        .isEqualTo(expected);
             }
             var rows = new TreeMap<ByteString, Object>(ByteString.unsignedLexicographicalComparator());
-            split.partitions.forEach(partition -> partition.fields().forEach((key, fields) -> rows.put(key, fields.size())));
+            split.partitions.forEach(
+                    partition -> partition.fields().forEach((key, fields) -> rows.put(key, fields.size())));
             assertThat(rows).isEqualTo(Maps.transformValues(single.fields(), Map::size));
         });
     }

@@ -29,7 +29,9 @@ class LingerTest {
 
     @Test
     void aSteadyLoadSavesTheStepsThatOnlyRelease() {
-        long held = IntStream.range(0, 10_000).filter(turn -> turnAndPause(turn % 500 == 499 ? 20 : 1)).count();
+        long held = IntStream.range(0, 10_000)
+                .filter(turn -> turnAndPause(turn % 500 == 499 ? 20 : 1))
+                .count();
 
         assertThat(held).isGreaterThan(9_800);
     }

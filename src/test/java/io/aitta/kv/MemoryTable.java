@@ -78,7 +78,9 @@ final class MemoryTable {
     }
 
     Outcome run(byte[] operation) {
-        return store.parse(Outcome.parser(), turn(new Request(null, List.of(operation))).outcomes().get(0));
+        return store.parse(
+                Outcome.parser(),
+                turn(new Request(null, List.of(operation))).outcomes().get(0));
     }
 
     /** The outcomes of one turn, in which each operation has a connection of its own. */
@@ -128,13 +130,15 @@ final class MemoryTable {
             return new TurnMessage.RowsRead(read, partition.get(get, NOW_MILLIS).getRows());
         }
         var step = (TurnMessage.SendStep) message;
-        var outcomes = partition.apply(NOW_MILLIS, Operation.newBuilder().setStep(step.step()).build().toByteArray());
+        var outcomes = partition.apply(
+                NOW_MILLIS, Operation.newBuilder().setStep(step.step()).build().toByteArray());
         return new TurnMessage.Stepped(step, outcomes.get(0).getStep(), messages.size());
     }
 
     List<Step> steps() {
         return messages.stream()
-                .flatMap(message -> message instanceof TurnMessage.SendStep sent ? Stream.of(sent.step()) : Stream.empty())
+                .flatMap(message ->
+                        message instanceof TurnMessage.SendStep sent ? Stream.of(sent.step()) : Stream.empty())
                 .toList();
     }
 }

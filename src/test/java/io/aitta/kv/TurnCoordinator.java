@@ -197,7 +197,8 @@ final class TurnCoordinator {
             // Usually the transport notices a loss before the timeout.
             world.after(world.chance(0.3) ? message.timeoutNanos() : (5 + world.random.nextInt(300)) * MILLI, fail);
             if (message instanceof TurnMessage.SendStep step) {
-                sendStep(step, respond);
+                boolean isFar = world.isMostlyLocal && world.hasFaults && step.partition() == 0;
+                world.after(isFar ? world.random.nextInt(280) * MILLI : 0, () -> sendStep(step, respond));
             } else if (message instanceof TurnMessage.ReadRows read) {
                 world.send(() -> world.partitions
                         .get(read.partition())

@@ -48,8 +48,8 @@ final class TurnWorld {
     SlotMap slotMap;
 
     /**
-     * Whether only one client uses the coordinator, and only to read. A new primary then leaves partitions alone for
-     * longer, so a deposed one gets further.
+     * Whether only one client uses the coordinator, and only to read, and partition 0 is far from the coordinator.
+     * A new primary then leaves that partition alone for longer, so a deposed one gets further.
      */
     final boolean isMostlyLocal;
 
@@ -94,6 +94,7 @@ final class TurnWorld {
         assertThat(runUntil(areDone, 120_000))
                 .as("all transactions end once the faults stop")
                 .isTrue();
+        abandonTurn();
         assertThat(runUntil(this::isAtRest, 30_000))
                 .as("all locks and write sets are gone")
                 .isTrue();
@@ -101,6 +102,14 @@ final class TurnWorld {
         assertThat(runUntil(areDone, 30_000)).as("all keys can be read").isTrue();
         TurnHistory.check(calls, KEYS);
         return counts;
+    }
+
+    /** Leaves locks behind that no later transaction is going to release. */
+    private void abandonTurn() {
+        byte[] read = Commands.write("exists", TurnCommands.key(0), TurnCommands.key(1));
+        coordinator.write(new Evaluator.Request(null, List.of(read)), (outcomes, index) -> {});
+        coordinator.failOver();
+        runUntil(() -> false, 10);
     }
 
     private boolean isAtRest() {

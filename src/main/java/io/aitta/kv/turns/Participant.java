@@ -81,6 +81,10 @@ final class Participant {
         lockedIn = Math.max(lockedIn, counter);
     }
 
+    long unacknowledgedBytes() {
+        return writes == null ? 0 : writes.getSerializedSize();
+    }
+
     boolean hasUnacknowledgedWrites() {
         return writes != null;
     }

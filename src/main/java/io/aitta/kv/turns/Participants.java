@@ -93,6 +93,15 @@ public final class Participants {
         return of(partition).hasUnacknowledgedWrites();
     }
 
+    /** The size of the write sets that are kept in memory until their partitions acknowledge them. */
+    public long unacknowledgedBytes() {
+        long bytes = 0;
+        for (var participant : byId.values()) {
+            bytes += participant.unacknowledgedBytes();
+        }
+        return bytes;
+    }
+
     /** Whether some partition has a Step in flight, or needs one. */
     public boolean isBusy() {
         return byId.values().stream().anyMatch(participant -> participant.isBusy(turn));

@@ -41,6 +41,12 @@ final class LaneDeadlines {
     private static final Rejection LATE_AT_LOCK =
             new Rejection(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
 
+    /** The coordinator itself meets no locks. It sets a write aside only for a partition that is down. */
+    private static final Rejection LATE_FOR_PARTITION = new Rejection(
+            ErrorReason.DEADLINE_EXCEEDED,
+            "the deadline passed while one of the request's partitions was unavailable, and the request had no effect;"
+                    + " if this persists, run `aitta check`");
+
     private final OpenWrites open;
 
     /**
@@ -74,9 +80,9 @@ final class LaneDeadlines {
         }
     }
 
-    private static Rejection rejectionWithoutObstacle(QueuedWrite write) {
+    private Rejection rejectionWithoutObstacle(QueuedWrite write) {
         if (write.isAtLock()) {
-            return LATE_AT_LOCK;
+            return open.partition.isCoordinator() ? LATE_FOR_PARTITION : LATE_AT_LOCK;
         }
         return write.wasDeferred() ? LATE_AND_COLD : LATE;
     }

@@ -19,7 +19,7 @@ final class OpenWrites {
     }
 
     private final TableLanes table;
-    private final PartitionId partition;
+    final PartitionId partition;
 
     /** Invariant: the other links of its list are the lane's writes that are not {@link QueuedWrite#isComplete}. */
     private final Link head = new Link();

@@ -209,6 +209,7 @@ public final class PartitionRouter implements PartitionAccess {
         var reply = new CompletableFuture<WriteReply>();
         sendWrite(
                 new Lanes.Attempt(partition, null, false, List.of(operation), deadlineNanos),
+                true,
                 replies -> reply.complete(replies.get(0)));
         return reply;
     }
@@ -229,10 +230,14 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void sendWrite(Lanes.Attempt attempt, Consumer<List<WriteReply>> then) {
+        sendWrite(attempt, attempt.stamp() != null && !attempt.fast(), then);
+    }
+
+    /** @param isRepeatable whether the caller sends the attempt again if its outcome is unknown */
+    private void sendWrite(Lanes.Attempt attempt, boolean isRepeatable, Consumer<List<WriteReply>> then) {
         var partition = attempt.partition();
         // Another node may not have noticed yet that the primary is lost, and forward the batch to it.
-        boolean mayVanish = attempt.stamp() != null
-                && !attempt.fast()
+        boolean mayVanish = isRepeatable
                 && replicas.get(partition) == null
                 && !placements.primaryOf(partition).map(this::isWorking).orElse(true);
         long now = nowNanos();

@@ -192,7 +192,7 @@ public class Indexer<D extends Documents> {
         isLogAhead = followed < view.index();
     }
 
-    void onGap(ReplicaView view) {
+    private void onGap(ReplicaView view) {
         startOver(view);
         reloadCatalog(view);
     }

@@ -15,6 +15,7 @@ import io.aitta.search.fields.QueryBudget;
 import io.aitta.search.indexer.Definition;
 import io.aitta.search.indexer.Index;
 import io.aitta.search.lucene.LuceneDocuments;
+import io.aitta.search.query.Searches;
 import java.io.IOException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.LongSupplier;
@@ -43,10 +44,31 @@ final class QueryRunner {
 
     private final SearchResources node;
     private final LongSupplier clock;
+    private final Searches searches;
 
     QueryRunner(SearchResources node, LongSupplier clock) {
         this.node = node;
         this.clock = clock;
+        searches = new Searches(node.cursorBytes(), clock);
+    }
+
+    /** Runs FT.CURSOR, which needs no index: the rows of a cursor were collected when it was opened. */
+    void continueCursor(PendingSearch search, PartitionId partition) {
+        try {
+            node.queryThreads().execute(() -> {
+                try {
+                    search.answer(searches.cursor(search.call, search.query.isResp3(), partition.toString()));
+                } catch (RedisException error) {
+                    search.fail(error);
+                }
+            });
+        } catch (RejectedExecutionException stopped) {
+            search.reject(ErrorReason.STOPPING, "the node is stopping");
+        }
+    }
+
+    void removeIdleCursors() {
+        searches.removeIdleCursors();
     }
 
     /**
@@ -116,6 +138,11 @@ final class QueryRunner {
         if (search.isInfo()) {
             return input.info().countedIn(view).reply(search.query.isResp3());
         }
-        throw new RedisException("ERR searches are not available yet");
+        return searches.run(
+                search.call,
+                view,
+                search.query.isResp3(),
+                budget,
+                input.partition().toString());
     }
 }

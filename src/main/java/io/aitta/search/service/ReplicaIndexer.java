@@ -60,6 +60,7 @@ final class ReplicaIndexer implements IndexFollower {
     private volatile boolean isStopping;
     private volatile long neededAfter;
     private volatile long followed;
+    private volatile long unreadySinceNanos;
     private volatile IndexesReport report = IndexesReport.getDefaultInstance();
 
     // Only the steps use the following fields.
@@ -81,6 +82,7 @@ final class ReplicaIndexer implements IndexFollower {
         resumeNanos = replica.nowNanos();
         suspicionNanos = resumeNanos - SUSPICION_INTERVAL.toNanos();
         reportNanos = resumeNanos;
+        unreadySinceNanos = resumeNanos;
     }
 
     void start() {
@@ -238,8 +240,15 @@ final class ReplicaIndexer implements IndexFollower {
         long now = replica.nowNanos();
         if (isIdle || now - reportNanos >= REPORT_INTERVAL.toNanos()) {
             reportNanos = now;
-            report = Reports.of(current);
+            publish(Reports.of(current));
         }
+    }
+
+    private void publish(IndexesReport next) {
+        if (report.getReady()) {
+            unreadySinceNanos = replica.nowNanos();
+        }
+        report = next;
     }
 
     private void onFailure(Throwable failure) {
@@ -252,7 +261,7 @@ final class ReplicaIndexer implements IndexFollower {
         boolean isRepeated = replica.nowNanos() - resumeNanos < 2 * MAX_PAUSE.toNanos() && !pause.isZero();
         pause = isRepeated ? Duration.ofNanos(Math.min(2 * pause.toNanos(), MAX_PAUSE.toNanos())) : ENTRY_DELAY;
         resumeNanos = replica.nowNanos() + pause.toNanos();
-        report = report.toBuilder().setError(failure.toString()).setReady(false).build();
+        publish(report.toBuilder().setError(failure.toString()).setReady(false).build());
         if (!isStopping) {
             LOG.warn(
                     "The search indexer of {} failed, and starts again in {} ms",
@@ -292,7 +301,9 @@ final class ReplicaIndexer implements IndexFollower {
     @Override
     public IndexesReport report() {
         long position = followed;
-        return report.toBuilder()
+        var last = report;
+        return last.toBuilder()
+                .setUnreadyMillis(last.getReady() ? 0 : 1 + (replica.nowNanos() - unreadySinceNanos) / 1_000_000)
                 .setLagEntries(position == 0 ? 0 : Math.max(0, replica.appliedIndex() - position))
                 .setLagging(isLagging())
                 .build();

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
  * The threads and the heap that all indexes of a node share. Threads start on demand. They must never be interrupted,
  * because that closes the file that Lucene is using.
  *
- * @param heapBytes the whole share: half for open indexes, an eighth for pending keys, and the rest for queries
+ * @param heapBytes the whole share: half for open indexes, an eighth for pending keys, an eighth for cursors, and a quarter for queries
  */
 record SearchResources(
         long heapBytes,
@@ -40,7 +40,7 @@ record SearchResources(
                 heapBytes,
                 new HeapPool(heapBytes / 2),
                 new HeapPool(heapBytes / 8),
-                new WorkMemory(heapBytes * 3 / 8),
+                new WorkMemory(heapBytes / 4),
                 indexers,
                 queries);
     }
@@ -51,7 +51,11 @@ record SearchResources(
 
     /** The most that one query may hold. */
     long queryBytes() {
-        return heapBytes * 3 / 8;
+        return heapBytes / 4;
+    }
+
+    long cursorBytes() {
+        return heapBytes / 8;
     }
 
     /** The size of one index's write buffer. Lucene gains little from a larger one than 64 MiB. */

@@ -1,5 +1,7 @@
 package io.aitta.search.service;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -17,7 +19,6 @@ import io.aitta.storage.rocksdb.Store;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -51,8 +52,11 @@ public final class SearchService implements BulkReader, AutoCloseable {
     /** Changed under this object's monitor. An indexer stays here until it is closed, so that two never share files. */
     private final Map<PartitionId, ReplicaIndexer> indexers = new ConcurrentHashMap<>();
 
-    /** The partitions that may have files. Guarded by this. */
-    private final Set<PartitionId> onDisk = new HashSet<>();
+    /** The partitions that may have files. */
+    private final Set<PartitionId> onDisk = ConcurrentHashMap.newKeySet();
+
+    /** The partitions whose files are being deleted. They get no indexer meanwhile. Added under this object's monitor. */
+    private final Map<PartitionId, CompletableFuture<Void>> deletions = new ConcurrentHashMap<>();
 
     /** Null until the first indexer starts. Guarded by this. */
     private @Nullable QueryRunner queries;
@@ -102,36 +106,47 @@ public final class SearchService implements BulkReader, AutoCloseable {
             search.failAsUnknown();
         } else if (!SlotRanges.of(applied).equals(SlotRange.ALL)) {
             search.fail(new RedisException(IndexCommands.ONE_PARTITION));
+        } else if (search.isCursor()) {
+            queries().continueCursor(search, replica.id());
         } else {
             submit(search, replica);
         }
         return true;
     }
 
+    private synchronized QueryRunner queries() {
+        if (queries == null) {
+            queries = new QueryRunner(resources, replicas.clock()::nanos);
+        }
+        return queries;
+    }
+
     private void submit(PendingSearch search, LocalReplica replica) {
         var indexer = indexerOf(replica);
         if (indexer == null) {
-            search.reroute();
+            // The search is sent to this replica again if its files were only being deleted.
+            deletions
+                    .getOrDefault(replica.id(), CompletableFuture.completedFuture(null))
+                    .thenRun(search::reroute);
         } else if (!indexer.submit(search)) {
             indexer.stop().thenRun(() -> submit(search, replica));
         }
     }
 
-    /** Starts an indexer unless the partition has one, which may be stopping. Null if the replica or node has stopped. */
+    /** Starts an indexer unless the partition has one, which may be stopping. Null if no indexer may start now. */
     private @Nullable ReplicaIndexer indexerOf(LocalReplica replica) {
         var running = indexers.get(replica.id());
         if (running != null && running.replica == replica && !running.isClosed()) {
             return running;
         }
         synchronized (this) {
-            if (isClosed || replicas.get(replica.id()) != replica) {
+            if (isClosed || replicas.get(replica.id()) != replica || deletions.containsKey(replica.id())) {
                 return null;
             }
             running = indexers.get(replica.id());
             if (running == null || running.isClosed()) {
-                queries = queries != null ? queries : new QueryRunner(resources, replicas.clock()::nanos);
                 var files = new LuceneFiles(directoryOf(replica.id()), resources.bufferBytes());
-                running = new ReplicaIndexer(replica, files, resources, queries);
+                running = new ReplicaIndexer(replica, files, resources, queries());
                 onDisk.add(replica.id());
                 indexers.put(replica.id(), running);
                 running.start();
@@ -155,26 +170,32 @@ public final class SearchService implements BulkReader, AutoCloseable {
                 indexer.stop();
             }
         }
-        deleteUnusedFiles();
-    }
-
-    private synchronized void deleteUnusedFiles() {
-        indexers.values().removeIf(ReplicaIndexer::isClosed);
-        if (isClosed) {
-            return;
-        }
-        borrowHeap.accept(indexers.isEmpty() ? 0 : resources.heapBytes());
-        for (var partition : List.copyOf(onDisk)) {
-            if (!indexers.containsKey(partition) && isUnused(partition)) {
-                try {
-                    // The checkpoint goes first, and without it nothing that a crash leaves behind is used.
-                    new LuceneFiles(directoryOf(partition), 0).deleteAll();
-                    onDisk.remove(partition);
-                } catch (UncheckedIOException failure) {
-                    LOG.warn("The search indexes of {} were not deleted", partition, failure);
-                }
+        for (var partition : tidyUp()) {
+            try {
+                // The checkpoint goes first, and without it nothing that a crash leaves behind is used.
+                new LuceneFiles(directoryOf(partition), 0).deleteAll();
+                onDisk.remove(partition);
+            } catch (UncheckedIOException failure) {
+                LOG.warn("The search indexes of {} were not deleted", partition, failure);
+            } finally {
+                requireNonNull(deletions.remove(partition)).complete(null);
             }
         }
+    }
+
+    /** Frees unused memory, and returns the partitions whose files the caller must delete. */
+    private synchronized List<PartitionId> tidyUp() {
+        indexers.values().removeIf(ReplicaIndexer::isClosed);
+        if (isClosed || onDisk.isEmpty() && queries == null) {
+            return List.of();
+        }
+        borrowHeap.accept(indexers.isEmpty() ? 0 : resources.heapBytes());
+        Optional.ofNullable(queries).ifPresent(QueryRunner::removeIdleCursors);
+        var unused = onDisk.stream()
+                .filter(partition -> !indexers.containsKey(partition) && isUnused(partition))
+                .toList();
+        unused.forEach(partition -> deletions.put(partition, new CompletableFuture<>()));
+        return unused;
     }
 
     /** After a restart, the store may lack the indexes until the replica has applied its log again. */

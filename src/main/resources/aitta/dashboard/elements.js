@@ -28,6 +28,7 @@ const COLUMNS = {
   set: [column('Member', 0)],
   zset: [position('Rank'), column('Member', 0), column('Score', 1, { number: true })],
   array: [column('Index', 0, { number: true }), column('Value', 1)],
+  'ReJSON-RL': [column('Document', 0)],
   stream: [column('ID', 0, {}), { label: 'Fields', wide: true, of: fields }],
 };
 

@@ -44,7 +44,7 @@ class CommandCompleterTest {
         assertThat(candidates(""))
                 .filteredOn(c -> c.value().equals("get"))
                 .extracting(Candidate::descr)
-                .containsExactly("Prints the value of a key.");
+                .containsExactly("Prints the value of a key: a string or a JSON document.");
         assertThat(offered("table "))
                 .containsExactly(
                         "create", "alter", "split", "list", "describe", "drop", "set-replicas", "set-learners");

@@ -30,6 +30,9 @@ record ElementBrowser(RedisCalls redis) {
     private static final int MAX_ELEMENTS = 100;
     private static final int ITEM_BYTES = 256;
 
+    /** A JSON document is the only element of its page. */
+    private static final int DOCUMENT_BYTES = 16 << 10;
+
     /**
      * The maximum number of items shown for one element: enough for a stream entry's id and twenty field-value pairs.
      */
@@ -143,10 +146,11 @@ record ElementBrowser(RedisCalls redis) {
             shown.setExpiresAtMillis(element.expiresAtMillis());
             items = items.subList(0, 2);
         }
+        int maxBytes = type == ValueType.VALUE_TYPE_JSON ? DOCUMENT_BYTES : ITEM_BYTES;
         items.stream().limit(MAX_ITEMS).forEach(item -> shown.addItemsBuilder()
-                .setText(KeyText.write(item, ITEM_BYTES))
+                .setText(KeyText.write(item, maxBytes))
                 .setSize(item.size())
-                .setShortened(item.size() > ITEM_BYTES));
+                .setShortened(item.size() > maxBytes));
         return shown.setItemsLeftOut(items.size() - shown.getItemsCount()).build();
     }
 }

@@ -1,5 +1,11 @@
 package io.aitta.cli.keys;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.kv.rows.ValueTypes;
+import io.aitta.proto.v1.ValueType;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.client.AittaTable;
+import io.aitta.client.AittaException;
 import com.google.protobuf.ByteString;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
@@ -57,13 +63,14 @@ public final class KeyCommands {
     @Command(
             name = "get",
             description = {
-                "Prints the value of a key.",
+                "Prints the value of a key: a string or a JSON document.",
                 "A newline follows the value. Without --consistency, the table's default consistency applies."
             },
             footerHeading =
                     """
             JSON: {"key","found","value","encoding":"utf-8"|"hex"|"base64","version",
-                   "remaining_millis"}; the last only if the key expires
+                   "remaining_millis"}; the last only if the key expires. A document has
+                   "type":"ReJSON-RL" instead of the last two
             """,
             footer = {
                 "  aitta get greeting",
@@ -73,6 +80,8 @@ public final class KeyCommands {
                 "  aitta -t users -o json get user:42"
             })
     static final class GetCommand extends SingleKeyCommand {
+        private static final String DOCUMENT = ValueTypes.name(ValueType.VALUE_TYPE_JSON);
+
         @Option(names = "--hex", description = "Print the value as hex digits.")
         private boolean hex;
 
@@ -90,15 +99,33 @@ public final class KeyCommands {
 
         @Override
         public Integer call() {
-            Optional<VersionedValue> found = reads.applyTo(table()).get(key).await();
-            if (found.isEmpty()) {
-                throw notFound(key, Json.object().put("key", key).put("found", false));
+            var table = reads.applyTo(table());
+            var json = Json.object().put("key", key).put("found", true);
+            Optional<ByteString> found;
+            try {
+                var string = table.get(key).await();
+                string.filter(value -> isJson()).ifPresent(value -> Values.put(json, value, hex));
+                found = string.map(VersionedValue::bytes);
+            } catch (AittaException.Rejected rejected) {
+                if (rejected.reason() != ErrorReason.WRONG_TYPE || !holdsDocument(table)) {
+                    throw rejected;
+                }
+                found = Optional.of(table.execute("JSON.GET", key).await().getText())
+                        .filter(text -> !text.isEmpty());
+                found.ifPresent(text -> Values.put(json.put("type", DOCUMENT), text, hex));
             }
-            ByteString value = found.get().bytes();
+            return print(found.orElseThrow(() -> notFound(key, json.put("found", false))), json);
+        }
+
+        private boolean holdsDocument(AittaTable table) {
+            return table.execute("TYPE", key).await().getText().toStringUtf8().equals(DOCUMENT);
+        }
+
+        private int print(ByteString value, ObjectNode json) {
             if (file != null) {
                 ValueFiles.write(file, Values.encode(value, hex));
             } else if (isJson()) {
-                printJson(Values.put(Json.object().put("key", key).put("found", true), found.get(), hex));
+                printJson(json);
             } else {
                 printBytes(Values.encode(value, hex));
                 printText(raw ? "" : "\n");

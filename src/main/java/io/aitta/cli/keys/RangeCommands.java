@@ -157,6 +157,8 @@ final class RangeCommands {
             }
             if (keysOnly) {
                 printLine(entry.key());
+            } else if (entry.type() == ValueType.VALUE_TYPE_JSON) {
+                printLine(entry.key(), "\t(a JSON document)");
             } else if (entry.type() != ValueType.VALUE_TYPE_STRING) {
                 printLine(entry.key(), "\t(a " + ValueTypes.name(entry.type()) + ", elements: " + entry.fields() + ")");
             } else {

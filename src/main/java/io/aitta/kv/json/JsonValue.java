@@ -1,5 +1,6 @@
 package io.aitta.kv.json;
 
+import java.util.TreeMap;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.protobuf.ByteString;
@@ -315,6 +316,14 @@ public final class JsonValue {
                 members().computeIfAbsent(name, missing -> ofNull(budget)).merge(value);
             }
         });
+    }
+
+    /** Sorts the members of all objects in this value by name, so that equal values have equal text. */
+    public void sortMembers() {
+        if (type() == Type.OBJECT) {
+            members = new TreeMap<>(members());
+        }
+        children().forEach(JsonValue::sortMembers);
     }
 
     @Override

@@ -106,11 +106,16 @@ public record Rdb(ValueType type, List<Element> elements) {
                     RdbStreams.REDIS_8_6,
                     RdbStreams.REDIS_8_8 -> new Unread(VALUE_TYPE_STREAM, RdbStreams.read(in, encoding));
             case RdbArrays.ENCODING -> new Unread(ValueType.VALUE_TYPE_ARRAY, RdbArrays.read(in));
+            case RdbJson.MODULE_VALUE -> document(in, in.length());
             default ->
                 throw new IllegalArgumentException(
                         "RDB type " + encoding + " is not supported. Aitta knows the types of " + NEWEST_SERVERS
-                                + ", except those of modules; delete the key, or copy with 'aitta import' without --follow");
+                                + "; delete the key, or copy with 'aitta import' without --follow");
         };
+    }
+
+    static Unread document(RdbInput in, long moduleId) {
+        return of(ValueType.VALUE_TYPE_JSON, 1, List.of(RdbJson.read(in, moduleId)));
     }
 
     private static Stream<Element> expiringFields(RdbInput in, int encoding) {
@@ -154,6 +159,7 @@ public record Rdb(ValueType type, List<Element> elements) {
                 RdbArrays.write(out, elements);
                 version = VERSION_OF_REDIS_8_8;
             }
+            case VALUE_TYPE_JSON -> RdbJson.write(out, elements.get(0).get(0));
             case VALUE_TYPE_LIST -> writeStrings(out.oneByte(LIST));
             case VALUE_TYPE_SET -> writeStrings(out.oneByte(SET));
             case VALUE_TYPE_HASH -> version = writeHash(out);

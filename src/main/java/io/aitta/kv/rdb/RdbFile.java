@@ -16,8 +16,6 @@ public final class RdbFile {
     /** The error message for a library of Redis Functions, which Aitta cannot import. */
     public static final String NO_FUNCTIONS = "functions are not supported; turn them into scripts";
 
-    private static final int MODULE_VALUE = 7;
-
     /**
      * An opcode with two meanings. In Redis it precedes metadata that a module has attached to the next key. In Valkey
      * it precedes the slots that are being imported.
@@ -96,7 +94,10 @@ public final class RdbFile {
                 case IDLE_TIME -> skipNumbers(1);
                 case DATABASE_SIZES -> skipNumbers(2);
                 case SLOT_SIZES -> skipNumbers(3);
-                case MODULE_METADATA -> skipModuleData();
+                case MODULE_METADATA -> {
+                    skipNumbers(1);
+                    skipModuleData();
+                }
                 case KEY_METADATA_OR_SLOT_IMPORT -> {
                     checkArgument(
                             header.startsWith("VALKEY"),
@@ -124,12 +125,15 @@ public final class RdbFile {
     }
 
     private void readKey(int encoding, ByteString key) {
-        if (encoding == MODULE_VALUE) {
+        boolean isOfModule = encoding == RdbJson.MODULE_VALUE;
+        long moduleId = isOfModule ? in.length() : 0;
+        if (isOfModule && !RdbJson.canRead(moduleId)) {
             skipModuleData();
-            visitor.unsupported(database, key, "types of modules are not supported");
+            visitor.unsupported(database, key, RdbJson.problem(moduleId));
         } else {
             try {
-                visitor.key(database, key, expiresAtMillis, Rdb.read(in, encoding));
+                var value = isOfModule ? Rdb.document(in, moduleId) : Rdb.read(in, encoding);
+                visitor.key(database, key, expiresAtMillis, value);
             } catch (IllegalArgumentException e) {
                 throw new IllegalArgumentException(
                         "database " + database + ", key '" + key.toStringUtf8() + "': " + e.getMessage(), e);
@@ -138,11 +142,8 @@ public final class RdbFile {
         expiresAtMillis = 0;
     }
 
-    /**
-     * Skips a module's data: the module's id, and then items that each begin with a type code. Code 0 ends the data.
-     */
+    /** Skips the items after a module's id, which each begin with a type code. Code 0 ends the data. */
     private void skipModuleData() {
-        skipNumbers(1);
         for (int kind = (int) in.length(); kind != 0; kind = (int) in.length()) {
             switch (kind) {
                 case 1, 2 -> skipNumbers(1);

@@ -1,5 +1,10 @@
 package io.aitta.transfer.redis;
 
+import io.aitta.kv.json.JsonException;
+import io.aitta.kv.json.JsonBudget;
+import io.aitta.kv.json.JsonInput;
+import io.aitta.common.SizeLimits;
+import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.strings.HyperLogLog;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
@@ -9,7 +14,7 @@ import java.util.Optional;
 
 /**
  * What a {@link Comparison} has read of one key on one side, in constant space. It leaves out what a faithful copy
- * need not share with the original: the order in which a server lists elements, the text of a score, the encoding of a
+ * need not share with the original: the order in which a server lists elements or JSON members, the text of a score, the encoding of a
  * HyperLogLog, and of a stream its statistics, delivery times and counts, idle consumers and idempotent ids.
  */
 sealed interface KeySummary {
@@ -104,8 +109,20 @@ sealed interface KeySummary {
                     Optional.of(element)
                             .filter(field -> field.expiresAtMillis() == 0 || field.expiresAtMillis() > horizonMillis);
                 case VALUE_TYPE_STREAM -> comparedOfStream(element);
+                case VALUE_TYPE_JSON -> Optional.of(Element.of(comparedOfDocument(element.get(0))));
                 default -> Optional.of(element);
             };
+        }
+
+        /** Redis reorders an object when it deletes a member. Text that Aitta cannot parse differs in any case. */
+        private static ByteString comparedOfDocument(ByteString text) {
+            try {
+                var root = JsonInput.parse(text, SizeLimits.MAX_REQUEST, JsonBudget.unlimited());
+                root.sortMembers();
+                return root.text();
+            } catch (JsonException beyondLimits) {
+                return text;
+            }
         }
 
         /** See {@link Element} for the items. */

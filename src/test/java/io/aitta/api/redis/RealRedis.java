@@ -38,11 +38,20 @@ public final class RealRedis implements AutoCloseable {
         }
 
         private String program() {
-            String program = System.getenv(variable);
-            Prerequisites.require(
-                    program != null && Files.isExecutable(Path.of(program)), "the server that " + variable + " names");
-            return program;
+            return namedBy(variable);
         }
+    }
+
+    /** Kvrocks has the JSON commands, which conda-forge's Redis lacks. */
+    public static RealRedis startKvrocks(Path directory) throws IOException {
+        return new RealRedis(directory, List.of(namedBy("AITTA_TEST_KVROCKS")), "--dir", "kvrocks", "--workers", "1");
+    }
+
+    private static String namedBy(String variable) {
+        String program = System.getenv(variable);
+        Prerequisites.require(
+                program != null && Files.isExecutable(Path.of(program)), "the server that " + variable + " names");
+        return program;
     }
 
     private final Process server;
@@ -66,7 +75,10 @@ public final class RealRedis implements AutoCloseable {
             port = socket.getLocalPort();
         }
         var command = new ProcessBuilder(new ArrayList<>(program));
-        command.command().addAll(List.of("--bind", "127.0.0.1", "--port", "" + port, "--save", ""));
+        command.command().addAll(List.of("--bind", "127.0.0.1", "--port", "" + port));
+        if (!program.get(0).endsWith("kvrocks")) {
+            command.command().addAll(List.of("--save", ""));
+        }
         command.command().addAll(List.of(options));
         command.environment().put("LC_ALL", "C");
         server = command.directory(directory.toFile())

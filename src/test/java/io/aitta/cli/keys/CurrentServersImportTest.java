@@ -158,7 +158,7 @@ class CurrentServersImportTest extends SingleNodeFixture {
         start(current);
         succeed("VADD vectors VALUES 2 1 2 element");
         assertThat(importing("--follow").err())
-                .contains("key 'vectors': types of modules are not supported", "--on-error skip");
+                .contains("key 'vectors': types of modules other than JSON are not supported", "--on-error skip");
         assertThat(importing("").err()).contains("vectors", "the type vectorset is not supported");
     }
 

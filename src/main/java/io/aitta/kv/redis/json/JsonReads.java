@@ -182,12 +182,7 @@ public final class JsonReads {
     }
 
     private static Body debug(Invocation call) {
-        if (call.word(1).equals("HELP") && call.size() == 2) {
-            return json -> Replies.array(
-                    Replies.bulk("MEMORY <key> [path] - reports the size of the stored text"),
-                    Replies.bulk("HELP                - this message"));
-        }
-        RedisException.require(call.word(1).equals("MEMORY"), "unknown subcommand - try `JSON.DEBUG HELP`");
+        RedisException.require(call.word(1).equals("MEMORY"), "unknown subcommand - try `JSON.DEBUG MEMORY key [path]`");
         JsonCall.requireAtMost(call, 4);
         var path = JsonCall.path(call, next(call, 1) + 1);
         return describe(

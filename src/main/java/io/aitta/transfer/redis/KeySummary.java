@@ -1,10 +1,10 @@
 package io.aitta.transfer.redis;
 
-import io.aitta.kv.json.JsonException;
-import io.aitta.kv.json.JsonBudget;
-import io.aitta.kv.json.JsonInput;
-import io.aitta.common.SizeLimits;
 import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.json.JsonBudget;
+import io.aitta.kv.json.JsonException;
+import io.aitta.kv.json.JsonInput;
 import io.aitta.kv.redis.strings.HyperLogLog;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;

@@ -1,10 +1,10 @@
 package io.aitta.cli.keys;
 
-import io.aitta.Await;
-import com.google.common.io.Resources;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.io.Resources;
+import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
@@ -99,10 +99,13 @@ class JsonTransferTest extends SingleNodeFixture {
             kvrocks.client().call("JSON.SET", "large", "$", numbers(60_000));
             kvrocks.client().call("EXPIRE", "large", "3600");
             kvrocks.client().call("DBSIZE", "SCAN");
-            Await.until("Kvrocks has counted its keys", () -> kvrocks.client().call("DBSIZE").equals(2L));
+            Await.until(
+                    "Kvrocks has counted its keys",
+                    () -> kvrocks.client().call("DBSIZE").equals(2L));
             call("FLUSHDB");
 
-            run("import redis://127.0.0.1:" + kvrocks.address().getPort() + " --progress-file " + directory.resolve("progress"));
+            run("import redis://127.0.0.1:" + kvrocks.address().getPort() + " --progress-file "
+                    + directory.resolve("progress"));
 
             assertThat(content(redis)).hasSize(2).isEqualTo(content(kvrocks.client()));
         }
@@ -115,10 +118,12 @@ class JsonTransferTest extends SingleNodeFixture {
         createTable("source", 1);
         call("SELECT source");
         fill();
-        String export = "-t source export redis://127.0.0.1:" + aitta.redisAddress().getPort();
+        String export =
+                "-t source export redis://127.0.0.1:" + aitta.redisAddress().getPort();
         try (var target = new RespClient(aitta.redisAddress())) {
             try (var running = new RunningCommand(shell, export + " --follow")) {
-                running.await("the copy is complete", () -> target.call("EXISTS", "small", "medium", "large").equals(3L));
+                running.await("the copy is complete", () -> target.call("EXISTS", "small", "medium", "large")
+                        .equals(3L));
             }
             change();
             run(export + " --finish");
@@ -134,8 +139,8 @@ class JsonTransferTest extends SingleNodeFixture {
         assertThat(run("scan")).contains("small\t(a JSON document)");
         assertThat(call("SCAN 0 TYPE ReJSON-RL COUNT 1000").toString()).contains("small");
         var page = new ObjectMapper()
-                .readTree(Resources.toByteArray(URI.create("http://127.0.0.1:" + aitta.httpAddress().getPort()
-                                + "/aitta/v1/elements?table=default&key=medium")
+                .readTree(Resources.toByteArray(URI.create("http://127.0.0.1:"
+                                + aitta.httpAddress().getPort() + "/aitta/v1/elements?table=default&key=medium")
                         .toURL()));
         assertThat(page.at("/elements/0/items/0/text").asText()).isEqualTo(numbers(1_000));
     }
@@ -192,7 +197,8 @@ class JsonTransferTest extends SingleNodeFixture {
     private static Map<Object, Object> content(RespClient server) {
         var content = new TreeMap<Object, Object>();
         for (Object key : new ArrayList<>((List<?>) server.call("KEYS", "*"))) {
-            content.put(key, List.of(server.call("JSON.GET", (String) key), (long) server.call("TTL", (String) key) > 0));
+            content.put(
+                    key, List.of(server.call("JSON.GET", (String) key), (long) server.call("TTL", (String) key) > 0));
         }
         return content;
     }

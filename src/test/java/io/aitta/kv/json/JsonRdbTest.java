@@ -50,7 +50,8 @@ class JsonRdbTest {
     @Test
     void aLiveImportReplaysJsonCommands() {
         redis.call("follow start run 0");
-        assertThat(redis.call("replay run 0 1 4 JSON.SET k $ [1] 2 4 JSON.ARRAPPEND k $ 2")).isEqualTo(1L);
+        assertThat(redis.call("replay run 0 1 4 JSON.SET k $ [1] 2 4 JSON.ARRAPPEND k $ 2"))
+                .isEqualTo(1L);
         assertThat(redis.call("json.get k")).isEqualTo("[1,2]");
     }
 

@@ -182,7 +182,8 @@ public final class JsonReads {
     }
 
     private static Body debug(Invocation call) {
-        RedisException.require(call.word(1).equals("MEMORY"), "unknown subcommand - try `JSON.DEBUG MEMORY key [path]`");
+        RedisException.require(
+                call.word(1).equals("MEMORY"), "unknown subcommand - try `JSON.DEBUG MEMORY key [path]`");
         JsonCall.requireAtMost(call, 4);
         var path = JsonCall.path(call, next(call, 1) + 1);
         return describe(

@@ -1,0 +1,117 @@
+package io.aitta.search.query;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.search.MemoryIndex;
+import io.aitta.search.fields.QueryBudget;
+import java.util.List;
+import java.util.function.IntFunction;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** A query at a limit is an error, and never has a part of its result. */
+class QueryLimitsTest {
+    private static final int DOCUMENTS = 400;
+    private static final SearchFixture INDEX =
+            new SearchFixture("ON HASH SCHEMA text TEXT tag TAG n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+
+    static {
+        INDEX.documentsPerSegment = 150;
+        for (int i = 0; i < DOCUMENTS; i++) {
+            INDEX.write("HSET", "k" + i, "text", "common word" + i, "tag", "t" + i, "n", i, "v", new float[] {i});
+        }
+    }
+
+    @AfterEach
+    void restoreTheBudget() {
+        INDEX.budgets = MemoryIndex::ampleBudget;
+    }
+
+    private static void limit(Supplier<LongSupplier> clocks, long deadline, long heapBytes, int replyBytes) {
+        INDEX.budgets = () ->
+                new QueryBudget(clocks.get(), deadline, new WorkMemory(Long.MAX_VALUE).claim(), heapBytes, replyBytes);
+    }
+
+    private static String joined(int count, String separator, IntFunction<String> part) {
+        return IntStream.range(0, count).mapToObj(part).collect(Collectors.joining(separator));
+    }
+
+    /** The clock advances whenever it is read, so the deadline passes at each point of the query in turn. */
+    @Test
+    void whereverTheDeadlinePassesTheReplyIsCompleteOrAnError() {
+        List<Supplier<Object>> queries = List.of(
+                () -> INDEX.search("common @n:[9 390]", "LIMIT 0 0"),
+                () -> INDEX.search("\"common word399\" | word39*", "SORTBY n DESC"),
+                () -> INDEX.search("@n:[9 390]=>[KNN 5 @v $v]", "DIALECT 2 PARAMS 2 v", (Object) new float[] {399}),
+                () -> INDEX.aggregate("*", "GROUPBY 0 REDUCE SUM 1 @n"));
+        for (var query : queries) {
+            restoreTheBudget();
+            var complete = query.get();
+            assertThat(complete).isInstanceOf(List.class);
+            long deadline = 0;
+            for (Object reply = null; !complete.equals(reply); deadline++) {
+                limit(QueryLimitsTest::tickingClock, deadline, 1 << 30, 1 << 20);
+                reply = query.get();
+                assertThat(reply).isIn(complete, "-Timeout limit was reached");
+            }
+            assertThat(deadline).isGreaterThan(2);
+        }
+    }
+
+    private static LongSupplier tickingClock() {
+        long[] now = {0};
+        return () -> now[0]++;
+    }
+
+    @Test
+    void aQueryPaysOnlyForTheRowsThatItKeeps() {
+        limit(() -> () -> 0, 1, 64 << 10, 1 << 20);
+        assertThat(INDEX.search("*", "SORTBY tag DESC NOCONTENT LIMIT 0 1")).hasToString("[400, k99]");
+        assertThat(INDEX.aggregate("*", "APPLY upper(@text) AS u GROUPBY 0 REDUCE COUNT 0 AS n"))
+                .hasToString("[1, [n, 400]]");
+        assertThat(List.of(
+                        INDEX.search("*", "LIMIT 0 400"),
+                        INDEX.aggregate("*", "GROUPBY 1 @tag LIMIT 0 1"),
+                        INDEX.aggregate("*", "APPLY @text AS x" + " APPLY format('%s%s',@x,@x) AS x".repeat(60))))
+                .allSatisfy(reply -> assertThat(reply).asString().startsWith("-ERR the query needs more than"));
+    }
+
+    @Test
+    void aReplyThatIsTooLargeIsAnErrorButACursorReturnsItsRows() {
+        limit(() -> () -> 0, 1, 1 << 30, 2000);
+        assertThat(INDEX.aggregate("*", "LOAD 1 @tag")).asString().startsWith("-ERR the reply exceeds");
+        int rows = 0;
+        var page = (List<?>) INDEX.aggregate("*", "LOAD 1 @tag WITHCURSOR");
+        for (; !page.get(1).equals(0L); page = (List<?>) INDEX.cursor("READ", "index", page.get(1))) {
+            rows += ((List<?>) page.get(0)).size() - 1;
+        }
+        assertThat(rows + ((List<?>) page.get(0)).size() - 1).isEqualTo(DOCUMENTS);
+    }
+
+    @Test
+    void aPrefixOrAListOfTagsIsNeverCutShort() {
+        assertThat(INDEX.search("word*", "NOCONTENT LIMIT 0 1")).hasToString("[400, k0]");
+        assertThat(INDEX.search("common word*", "SLOP 0 NOCONTENT LIMIT 0 1")).hasToString("[400, k0]");
+        assertThat(INDEX.search("@tag:{" + joined(20_000, "|", i -> "t" + i) + "}", "NOCONTENT LIMIT 0 1"))
+                .hasToString("[400, k0]");
+    }
+
+    @Test
+    void deepOrLongQueriesAreRejectedBeforeTheyExhaustTheStack() {
+        assertThat(INDEX.search("-(common ".repeat(60) + ")".repeat(60), "SLOP 1 LIMIT 0 1 DIALECT 2"))
+                .isInstanceOf(List.class);
+        assertThat(INDEX.aggregate("@n:[0 0]", "APPLY 1" + "+1".repeat(1000) + " AS x"))
+                .hasToString("[1, [x, 1001]]");
+        assertThat(INDEX.search("(".repeat(100_000), "")).asString().contains("nested more than");
+        assertThat(INDEX.search("a ".repeat(300_000), "")).asString().contains("words and operators");
+        assertThat(INDEX.search(joined(17_000, " ", i -> "@tag:{t" + i + "}"), "")).asString().contains("clauses");
+        assertThat(INDEX.aggregate("*", "FILTER", "!".repeat(100_000))).asString().contains("levels");
+        assertThat(INDEX.aggregate("*", "FILTER", "1" + "^1".repeat(100_000))).asString().contains("operands");
+        assertThat(INDEX.aggregate("*", "FILTER 1 ".repeat(300).strip())).asString().contains("steps");
+    }
+}

@@ -125,13 +125,13 @@ final class SearchCommand {
                 .orElseThrow(() -> new RedisException("Property `" + name + "` not loaded nor in schema"));
     }
 
-    /** Redis marks a number with {@code #}, and a string with {@code $}. It takes a field that it loads as a string. */
+    /** Redis marks a number with {@code #}, and a string with {@code $}. A number that it loads with the whole hash is a string. */
     private RedisReply sortKey(@Nullable Column column, Row row) {
         var value = column == null ? null : column.get(row);
         if (sortName == null || value == null || value == Value.NULL) {
             return Replies.NIL;
         }
-        boolean isLoaded = !view.schema().isJson()
+        boolean isLoaded = showsContent && returned == null && !view.schema().isJson()
                 && view.schema()
                         .field(sortName)
                         .filter(field -> !field.has(SchemaField.Flag.SORTABLE))

@@ -186,6 +186,11 @@ public final class QueryParser {
             FieldClauses.requireEmptyIndexed(scope);
             return new Word("", Form.EXACT, scope);
         }
+        if (!isLegacy && quoted.text().matches("\\$\\w++")) {
+            // Quotes around a parameter only turn stemming off.
+            var value = context.parameter(quoted.text().substring(1));
+            return new Word(Tokenizer.normalize(value.toStringUtf8()), Form.EXACT, scope);
+        }
         var words = new ArrayList<Node>();
         var tokenizer = new Tokenizer(Lexer.bytes(quoted.text()).toStringUtf8(), context.stopWords());
         for (String word = tokenizer.next(); word != null; word = tokenizer.next()) {

@@ -18,7 +18,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Uses what the clients of a {@link Load} do not: collections, scripts, blocked commands, subscriptions, and connections that
+ * Uses what the clients of a {@link Load} do not: collections, scripts, searches, blocked commands, subscriptions, and connections that
  * are closed in the middle of their work. Its data is bounded, so the resources of the nodes must reach a plateau. Any request may
  * fail, but a successful one must have a possible result. Its main connection stays open for as long as its node allows.
  *
@@ -47,6 +47,13 @@ final class SoakApplication implements Load.Client {
             return {sum, different}
             """;
 
+    private static final String CREATE_INDEX = "FT.CREATE documents ON JSON PREFIX 1 document: SCHEMA $.id AS id TAG"
+            + " $.text AS text TEXT $.n AS n NUMERIC $.v AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2";
+
+    /** Any eight digits are a vector of two floats. */
+    private static final String NEAREST_WITH_CURSOR = "FT.AGGREGATE;documents;@n:[0 50]=>[KNN 5 @v $v];LOAD;1;@text;"
+            + "WITHCURSOR;COUNT;1;MAXIDLE;5000;PARAMS;2;v;00000000;DIALECT;2";
+
     private enum Activity {
         SCRIPT(8),
         HASH(4),
@@ -57,6 +64,7 @@ final class SoakApplication implements Load.Client {
         EXPIRING_KEY(4),
         LARGE_VALUE(1),
         SCAN(1),
+        SEARCH(2),
         SERVED_WAITER(2),
         ABANDONED_WAITER(1),
         ABANDONED_SUBSCRIBER(1),
@@ -88,6 +96,8 @@ final class SoakApplication implements Load.Client {
     private final Random random;
     private final Map<Activity, Long> successes = new EnumMap<>(Activity.class);
     private final Map<Activity, String> lastErrors = new EnumMap<>(Activity.class);
+
+    private boolean hasIndex;
 
     /** Null while there is no main connection. */
     private RespClient redis;
@@ -139,6 +149,7 @@ final class SoakApplication implements Load.Client {
             case EXPIRING_KEY -> call(redis, "SET", unique(), member, "PX", someMillis());
             case LARGE_VALUE -> call(redis, "SET", tag + "large", "v".repeat(random.nextInt(LARGEST_VALUE_BYTES)));
             case SCAN -> call(redis, "SCAN", "0", "COUNT", "5");
+            case SEARCH -> search(member);
             case SERVED_WAITER -> serveWaiter();
             case ABANDONED_WAITER ->
                 abandon(other -> {
@@ -177,6 +188,33 @@ final class SoakApplication implements Load.Client {
         assertThat(result)
                 .as("the sum of the accounts of %s, and how many differ from their ranking", tag)
                 .isEqualTo(List.of(0L, 0L));
+    }
+
+    /** Writes a document that expires, and searches it. The index is in the default table, which has one partition. */
+    private void search(String member) {
+        String id = unique();
+        try (var other = new RespClient(anyNode().redisAddress())) {
+            if (!hasIndex) {
+                Object reply = other.call(CREATE_INDEX.split(" "));
+                successful(reply.toString().contains("Index already exists") ? "OK" : reply);
+                hasIndex = true;
+            }
+            String document = "{\"id\":\"%s\",\"text\":\"%s runs\",\"n\":%d,\"v\":[%d,%d]}"
+                    .formatted(id, member, random.nextInt(100), random.nextInt(100), random.nextInt(100));
+            call(other, "MULTI");
+            call(other, "JSON.SET", "document:" + id, "$", document);
+            call(other, "PEXPIRE", "document:" + id, Integer.toString(1 + random.nextInt(60_000)));
+            call(other, "EXEC");
+            boolean existedBefore = call(other, "EXISTS", "document:" + id).equals(1L);
+            Object hits = call(other, "FT.SEARCH", "documents", "@id:{" + id + "} running " + member, "NOCONTENT");
+            if (call(other, "EXISTS", "document:" + id).equals(1L)) {
+                assertThat(hits).as("a search for an acknowledged write").isEqualTo(List.of(1L, "document:" + id));
+            } else if (!existedBefore) {
+                assertThat(hits).as("a search for an expired key").isEqualTo(List.of(0L));
+            }
+            // The cursor is abandoned, and must expire.
+            call(other, NEAREST_WITH_CURSOR.split(";"));
+        }
     }
 
     private void serveWaiter() {

@@ -50,6 +50,7 @@ final class SoakSimulators implements AutoCloseable {
                     "transfer.redis.ImportSimulationTest", "anImportEndsWithAnExactCopyIfItsOperatorFollowsTheAdvice"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
+            new Simulator("search.query.SearchModelTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));
 
     /** Each takes seconds on an idle machine. */

@@ -131,7 +131,9 @@ final class SearchCommand {
         if (sortName == null || value == null || value == Value.NULL) {
             return Replies.NIL;
         }
-        boolean isLoaded = showsContent && returned == null && !view.schema().isJson()
+        boolean isLoaded = showsContent
+                && returned == null
+                && !view.schema().isJson()
                 && view.schema()
                         .field(sortName)
                         .filter(field -> !field.has(SchemaField.Flag.SORTABLE))

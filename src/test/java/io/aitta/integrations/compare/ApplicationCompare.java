@@ -90,7 +90,7 @@ final class ApplicationCompare implements Callable<Integer> {
     private boolean help;
 
     /** @param port its Redis port */
-    private record Server(String name, String settings, int port) {}
+    record Server(String name, String settings, int port) {}
 
     @Override
     public Integer call() throws IOException, InterruptedException {
@@ -122,7 +122,7 @@ final class ApplicationCompare implements Callable<Integer> {
         return report().measurements().keySet().containsAll(systems) ? 0 : 1;
     }
 
-    private static Server start(Contender system, Servers servers) throws IOException {
+    static Server start(Contender system, Servers servers) throws IOException {
         return switch (system.product) {
             case REDIS ->
                 new Server("Redis " + Deployment.version("redis-server"), "`appendfsync always`", servers.startRedis());

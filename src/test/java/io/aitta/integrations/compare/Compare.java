@@ -24,6 +24,7 @@ import picocli.CommandLine.Option;
         name = "deploy/compare",
         subcommands = {
             ApplicationCompare.class,
+            SearchCompare.class,
             LargeCompare.class,
             RecoveryTrial.class,
             RestartsTrial.class,

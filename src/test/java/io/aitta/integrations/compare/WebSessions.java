@@ -1,16 +1,10 @@
 package io.aitta.integrations.compare;
 
-import io.aitta.cli.node.NodePlan;
 import io.aitta.integrations.compare.Measurement.Result;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
-import org.HdrHistogram.Histogram;
 import redis.clients.jedis.Jedis;
 
 /**
@@ -32,7 +26,7 @@ record WebSessions(int port, int count) {
         while (fields.size() < FIELDS) {
             fields.put("sessionAttr:" + fields.size(), "x".repeat(VALUE_BYTES));
         }
-        try (var server = connect();
+        try (var server = ClosedLoop.connect(port);
                 var pipeline = server.pipelined()) {
             for (int i = 0; i < count; i++) {
                 pipeline.hset(key(i), fields);
@@ -46,36 +40,11 @@ record WebSessions(int port, int count) {
 
     /** @throws IllegalStateException if a command fails, or a session is not complete */
     Result run(int connections, Duration duration) throws InterruptedException {
-        long beginNanos = System.nanoTime();
-        Callable<Histogram> client = () -> serveUntil(beginNanos + duration.toNanos());
-        var threads = Executors.newFixedThreadPool(connections);
-        try {
-            var micros = new Histogram(3);
-            for (var finished : threads.invokeAll(Collections.nCopies(connections, client))) {
-                micros.add(finished.get());
-            }
-            return new Result(
-                    micros.getTotalCount() * 1e9 / (System.nanoTime() - beginNanos),
-                    micros.getValueAtPercentile(50),
-                    micros.getValueAtPercentile(99));
-        } catch (ExecutionException failed) {
-            throw new IllegalStateException("web sessions: " + failed.getCause(), failed);
-        } finally {
-            threads.shutdownNow();
-        }
-    }
-
-    /** Returns the latencies of the requests, in microseconds. There is at least one. */
-    private Histogram serveUntil(long endNanos) {
-        var micros = new Histogram(3);
-        try (var server = connect()) {
-            do {
-                long beginNanos = System.nanoTime();
-                readAndRenew(server, key(ThreadLocalRandom.current().nextInt(count)));
-                micros.recordValue((System.nanoTime() - beginNanos) / 1_000);
-            } while (System.nanoTime() - endNanos < 0);
-        }
-        return micros;
+        return new ClosedLoop(port, connections)
+                .run(
+                        duration,
+                        server -> readAndRenew(
+                                server, key(ThreadLocalRandom.current().nextInt(count))));
     }
 
     private static void readAndRenew(Jedis server, String key) {
@@ -88,10 +57,6 @@ record WebSessions(int port, int count) {
         if (fields != FIELDS || added.get() != 0 || renewed.get() != 1) {
             throw new IllegalStateException(key + " is missing or not complete");
         }
-    }
-
-    private Jedis connect() {
-        return new Jedis(NodePlan.HOST, port, (int) Trial.TIMEOUT.toMillis());
     }
 
     private static String key(int session) {

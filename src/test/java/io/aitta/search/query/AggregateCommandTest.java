@@ -119,7 +119,9 @@ class AggregateCommandTest {
         fixture.searches = new Searches(1500, () -> fixture.nanos);
         assertThat(fixture.aggregate("*", "WITHCURSOR COUNT 1")).isInstanceOf(List.class);
         assertThat(fixture.aggregate("*", "WITHCURSOR COUNT 1")).asString().startsWith("-TRYAGAIN open cursors");
-        assertThat(fixture.aggregate("*", "LOAD * WITHCURSOR COUNT 1")).asString().contains("the rows of the cursor need");
+        assertThat(fixture.aggregate("*", "LOAD * WITHCURSOR COUNT 1"))
+                .asString()
+                .contains("the rows of the cursor need");
         fixture.nanos += TimeUnit.MINUTES.toNanos(6);
         assertThat(fixture.aggregate("*", "WITHCURSOR COUNT 1")).isInstanceOf(List.class);
     }

@@ -30,7 +30,13 @@ final class Model {
      * @param price null if it is missing, like the vector and the point
      */
     record Document(
-            String key, List<String> title, List<String> body, List<String> tags, Integer price, float[] vector, int[] point) {
+            String key,
+            List<String> title,
+            List<String> body,
+            List<String> tags,
+            Integer price,
+            float[] vector,
+            int[] point) {
 
         List<String> words() {
             return Stream.concat(title.stream(), body.stream()).toList();
@@ -101,7 +107,9 @@ final class Model {
         for (int i = 0; i < fields.size(); i += 2) {
             var value = fields.get(i + 1);
             members.add("\"" + fields.get(i) + "\":"
-                    + (value instanceof float[] v ? Arrays.toString(v) : value instanceof String ? "\"" + value + "\"" : value));
+                    + (value instanceof float[] v
+                            ? Arrays.toString(v)
+                            : value instanceof String ? "\"" + value + "\"" : value));
         }
         fixture.write("JSON.SET", document.key(), "$", "{" + String.join(",", members) + "}");
     }
@@ -143,15 +151,17 @@ final class Model {
             case 6 -> price("@price:[" + low + " " + high + "]", price -> price >= low && price <= high);
             case 7 -> price("@price:[(" + low + " +inf]", price -> price > low);
             // A degree at the equator is 111 km.
-            case 8 -> new Query(
-                    "@place:[" + low + " 0 " + (radius / 10 * 111 + 50) + " km]",
-                    document -> document.point != null && Math.abs(document.point[0] - low) <= radius / 10);
+            case 8 ->
+                new Query(
+                        "@place:[" + low + " 0 " + (radius / 10 * 111 + 50) + " km]",
+                        document -> document.point != null && Math.abs(document.point[0] - low) <= radius / 10);
             case 9 -> price("@price<" + high, price -> price < high);
             case 10 -> new Query("@price!=" + low, document -> document.price == null || document.price != low);
             case 11 -> new Query("ismissing(@price)", document -> document.price == null);
-            default -> new Query(
-                    "@vector:[VECTOR_RANGE " + radius + " $v]",
-                    document -> document.vector != null && document.distanceTo(target) <= radius);
+            default ->
+                new Query(
+                        "@vector:[VECTOR_RANGE " + radius + " $v]",
+                        document -> document.vector != null && document.distanceTo(target) <= radius);
         };
     }
 
@@ -182,9 +192,10 @@ final class Model {
             case 4 -> inFields("*" + part, other -> other.endsWith(part));
             case 5 -> inFields("*" + part + "*", other -> other.contains(part));
             case 6 -> inFields("%".repeat(edits) + word + "%".repeat(edits), other -> isWithin(edits, word, other));
-            default -> inFields(
-                    "w'" + pattern + "'",
-                    other -> other.matches(pattern.replace("?", ".").replace("*", ".*")));
+            default ->
+                inFields(
+                        "w'" + pattern + "'",
+                        other -> other.matches(pattern.replace("?", ".").replace("*", ".*")));
         };
     }
 
@@ -233,7 +244,8 @@ final class Model {
     }
 
     /** Tries every choice of positions. */
-    private static boolean isClose(List<String> text, List<String> words, List<Integer> chosen, int slop, boolean inOrder) {
+    private static boolean isClose(
+            List<String> text, List<String> words, List<Integer> chosen, int slop, boolean inOrder) {
         if (chosen.size() == words.size()) {
             var sorted = chosen.stream().sorted().toList();
             return (!inOrder || sorted.equals(chosen))

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 /** A query at a limit is an error, and never has a part of its result. */
 class QueryLimitsTest {
     private static final int DOCUMENTS = 400;
-    private static final SearchFixture INDEX =
-            new SearchFixture("ON HASH SCHEMA text TEXT tag TAG n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+    private static final SearchFixture INDEX = new SearchFixture(
+            "ON HASH SCHEMA text TEXT tag TAG n NUMERIC v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
 
     static {
         INDEX.documentsPerSegment = 150;
@@ -109,9 +109,17 @@ class QueryLimitsTest {
                 .hasToString("[1, [x, 1001]]");
         assertThat(INDEX.search("(".repeat(100_000), "")).asString().contains("nested more than");
         assertThat(INDEX.search("a ".repeat(300_000), "")).asString().contains("words and operators");
-        assertThat(INDEX.search(joined(17_000, " ", i -> "@tag:{t" + i + "}"), "")).asString().contains("clauses");
-        assertThat(INDEX.aggregate("*", "FILTER", "!".repeat(100_000))).asString().contains("levels");
-        assertThat(INDEX.aggregate("*", "FILTER", "1" + "^1".repeat(100_000))).asString().contains("operands");
-        assertThat(INDEX.aggregate("*", "FILTER 1 ".repeat(300).strip())).asString().contains("steps");
+        assertThat(INDEX.search(joined(17_000, " ", i -> "@tag:{t" + i + "}"), ""))
+                .asString()
+                .contains("clauses");
+        assertThat(INDEX.aggregate("*", "FILTER", "!".repeat(100_000)))
+                .asString()
+                .contains("levels");
+        assertThat(INDEX.aggregate("*", "FILTER", "1" + "^1".repeat(100_000)))
+                .asString()
+                .contains("operands");
+        assertThat(INDEX.aggregate("*", "FILTER 1 ".repeat(300).strip()))
+                .asString()
+                .contains("steps");
     }
 }

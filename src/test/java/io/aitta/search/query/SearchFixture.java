@@ -116,7 +116,8 @@ final class SearchFixture {
             case NIL -> null;
             case INTEGER -> reply.getInteger();
             case STATUS, BULK, DOUBLE -> reply.getText().toStringUtf8();
-            default -> reply.getElementsList().stream().map(SearchFixture::plain).toList();
+            default ->
+                reply.getElementsList().stream().map(SearchFixture::plain).toList();
         };
     }
 }

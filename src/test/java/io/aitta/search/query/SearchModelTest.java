@@ -116,10 +116,15 @@ class SearchModelTest {
                             ? comparing(Document::key, descends ? reverseOrder() : naturalOrder())
                             : comparing(Document::price, nullsLast(byPrice)));
             var expected = new ArrayList<Object>(List.of((long) matching.size()));
-            sorted.stream().skip(offset).limit(5).forEach(document -> expected.addAll(List.of(
-                    document.key(), document.price() == null ? List.of() : List.of("price", "" + document.price()))));
+            sorted.stream()
+                    .skip(offset)
+                    .limit(5)
+                    .forEach(document -> expected.addAll(List.of(
+                            document.key(),
+                            document.price() == null ? List.of() : List.of("price", "" + document.price()))));
             String sort = (byName ? "name" : "price") + (descends ? " DESC" : " ASC");
-            assertThat(fixture.search(query.text(), "RETURN 1 price SORTBY " + sort + " LIMIT " + offset + " 5", options))
+            assertThat(fixture.search(
+                            query.text(), "RETURN 1 price SORTBY " + sort + " LIMIT " + offset + " 5", options))
                     .as("%s by %s", query.text(), sort)
                     .isEqualTo(expected);
         }
@@ -137,7 +142,10 @@ class SearchModelTest {
                     "first",
                     members.get(0).key(),
                     "letters",
-                    "" + members.stream().mapToInt(member -> member.key().length()).sum())));
+                    ""
+                            + members.stream()
+                                    .mapToInt(member -> member.key().length())
+                                    .sum())));
             String steps = "APPLY strlen(@name) AS length GROUPBY 1 @price REDUCE COUNT 0 AS n"
                     + " REDUCE FIRST_VALUE 1 @name AS first REDUCE SUM 1 @length AS letters";
             assertThat(fixture.aggregate(query.text(), steps, options))
@@ -156,8 +164,15 @@ class SearchModelTest {
             var expected = new ArrayList<Object>(List.of((long) nearest.size()));
             nearest.forEach(document ->
                     expected.addAll(List.of(document.key(), List.of("d", "" + (int) document.distanceTo(target)))));
-            boolean hasGraph = fixture.schema.field("vector").orElseThrow().vector().algorithm().name().equals("HNSW");
-            String knn = query.text() + "=>[KNN " + count + " @vector $v " + (hasGraph ? "EF_RUNTIME 99 " : "") + "AS d]";
+            boolean hasGraph = fixture.schema
+                    .field("vector")
+                    .orElseThrow()
+                    .vector()
+                    .algorithm()
+                    .name()
+                    .equals("HNSW");
+            String knn =
+                    query.text() + "=>[KNN " + count + " @vector $v " + (hasGraph ? "EF_RUNTIME 99 " : "") + "AS d]";
             assertThat(fixture.search(knn, "RETURN 1 d SORTBY d", options))
                     .as(knn)
                     .isEqualTo(expected);
@@ -185,10 +200,12 @@ class SearchModelTest {
                     text.replace(at, at + random.nextInt(3), pieces.get(random.nextInt(pieces.size())));
                 }
                 var replies = List.of(
-                        fixture.search(texts.get(0).toString(), "SLOP 1", "DIALECT", 1 + i % 3, "PARAMS", 2, "v", target),
+                        fixture.search(
+                                texts.get(0).toString(), "SLOP 1", "DIALECT", 1 + i % 3, "PARAMS", 2, "v", target),
                         fixture.aggregate("@price:[-9 9]", "APPLY", texts.get(1), "AS", "x", "GROUPBY", 1, "@x"));
                 assertThat(replies)
-                        .allMatch(reply -> reply instanceof List || reply.toString().startsWith("-"));
+                        .allMatch(reply ->
+                                reply instanceof List || reply.toString().startsWith("-"));
             }
         }
     }

@@ -181,9 +181,10 @@ public final class Coordinator {
         tail = committing.built.tail();
         participants.committed(committing.built.writeSets());
         committing.turn.close();
-        linger.onCommit(nanos());
+        var summary = committing.turn.summary();
+        linger.onCommit(summary.nanos(), nanos());
         state = new Idle();
-        return committing.turn.summary();
+        return summary;
     }
 
     // ---- the partitions -----------------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ class LingerTest {
 
     /** Commits a turn, and begins the next batch after a pause. Returns whether the release was held back at first. */
     private boolean turnAndPause(long pauseMillis) {
-        linger.onCommit(nanos);
+        linger.onCommit(2 * MILLI, nanos);
         boolean isHeld = linger.holdsBack(nanos);
         nanos += pauseMillis * MILLI;
         assertThat(linger.holdsBack(nanos)).isEqualTo(isHeld && pauseMillis < 5);
@@ -40,7 +40,7 @@ class LingerTest {
     void aClientThatReadsItsKeysAfterEachTransactionRarelyWaits() {
         int waits = 0;
         for (int turn = 0; turn < 10_000; turn++) {
-            linger.onCommit(nanos);
+            linger.onCommit(2 * MILLI, nanos);
             // The client's next transaction follows its read, which follows the release.
             if (linger.holdsBack(nanos)) {
                 waits++;

@@ -101,7 +101,8 @@ final class MemoryTable {
         assertThat(result.bugs()).isEmpty();
         store.write(EffectsCodec.decode(result.entry()));
         turns.add(coordinator.applied());
-        nanos += Coordinator.TICK_NANOS;
+        // Longer than the coordinator lingers.
+        nanos += 50_000_000;
         exchange();
         return result;
     }

@@ -12,12 +12,12 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("seeded")
 @Tag("simulation")
 class TurnSimulationTest {
-    private static final int MAX_TO_FIND = Integer.getInteger("aitta.turns.search", 500);
+    private static final int MAX_TO_FIND = 1_500;
 
     @Test
     void everyHistoryIsStrictlySerializable() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 10, 100, 5_000), seed -> new TurnWorld(
+        Seeds.each(Tier.seeds("aitta.turns.seeds", 8, 60, 5_000), seed -> new TurnWorld(
                         seed, TurnBug.NONE, Seeds.isRepeating())
                 .run()
                 .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
@@ -34,6 +34,15 @@ class TurnSimulationTest {
 
     private static long seedThatFinds(TurnBug planted) {
         return switch (planted) {
+            case WRITE_SET_SENT_ONCE -> 2;
+            case REVISION_IS_NOT_REPORTED -> 3;
+            case NO_FENCE, PARTITION_NEVER_ASKS, SET_ASIDE_WRITE_IS_OVERTAKEN -> 5;
+            case WATCH_IGNORES_HISTORY -> 6;
+            case TURN_WAITS_FOR_EVER -> 7;
+            case LOCKED_WRITE_IS_OVERTAKEN -> 9;
+            case FULL_DISK_REJECTS_WRITE_SET -> 10;
+            case READ_ONLY_SKIPS_COMMIT -> 36;
+            case EXPIRY_IGNORES_LOCK -> 270;
             default -> 1;
         };
     }

@@ -12,8 +12,10 @@ import java.util.OptionalLong;
  */
 public final class Linger {
 
-    /** A batch is quick if it begins within this time after the previous commit. */
-    private static final long QUICK_NANOS = 5_000_000;
+    /** The bounds of {@link #quickNanos}. */
+    private static final long MIN_QUICK_NANOS = 5_000_000;
+
+    private static final long MAX_QUICK_NANOS = 50_000_000;
 
     private static final int MIN_SERIES = 2;
 
@@ -28,7 +30,15 @@ public final class Linger {
     /** When the last turn was committed; empty once a batch has begun, or the time for a quick batch has passed. */
     private OptionalLong committedNanos = OptionalLong.empty();
 
-    public void onCommit(long nowNanos) {
+    /**
+     * A batch is quick if it begins within this time after the previous commit. That is half of the previous turn, which
+     * is about what a Step that only releases would take.
+     */
+    private long quickNanos;
+
+    /** @param turnNanos how long the turn has taken */
+    public void onCommit(long turnNanos, long nowNanos) {
+        quickNanos = Math.max(MIN_QUICK_NANOS, Math.min(turnNanos / 2, MAX_QUICK_NANOS));
         committedNanos = OptionalLong.of(nowNanos);
     }
 
@@ -55,6 +65,6 @@ public final class Linger {
     }
 
     private boolean isEarly(long nowNanos) {
-        return nowNanos - committedNanos.getAsLong() < QUICK_NANOS;
+        return nowNanos - committedNanos.getAsLong() < quickNanos;
     }
 }

@@ -34,9 +34,9 @@ public final class Assignments implements Placements {
 
     private volatile List<PartitionInfo> table = List.of();
 
-    /** Places the partitions of the one table that splits. */
+    /** Places the partitions of the one table that splits, and its coordinator. */
     void show(List<PartitionInfo> partitions) {
-        table = partitions;
+        table = partitions.stream().filter(each -> !each.id().isCoordinator()).toList();
         for (var partition : partitions) {
             initialVoters.put(partition.id(), partition.initialVoters());
             holders.put(partition.id(), partition.voters());

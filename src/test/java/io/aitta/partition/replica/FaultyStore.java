@@ -1,5 +1,8 @@
 package io.aitta.partition.replica;
 
+import java.util.List;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.kv.space.LockedKeys;
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.RowLayout;
@@ -22,6 +25,10 @@ final class FaultyStore {
                 replace(Store.class, real, "find", arguments -> Optional.of(real.replica((PartitionId) arguments[0])));
             case CHILD_FORGETS_SESSIONS ->
                 replace(Store.class, real, "replica", arguments -> withoutSessions(real, (PartitionId) arguments[0]));
+            case READS_IGNORE_LOCKS ->
+                replace(Store.class, real, "replica", arguments -> ignoringLocks(real.replica((PartitionId) arguments[0])));
+            case FAILOVER_LOSES_LOCKS ->
+                replace(Store.class, real, "replica", arguments -> losingLocks(real.replica((PartitionId) arguments[0])));
             default -> real;
         };
     }
@@ -33,6 +40,23 @@ final class FaultyStore {
                     Planted.flushWithoutDirtyRows(real);
                     return null;
                 });
+    }
+
+    @SuppressWarnings("unchecked")
+    private static ReplicaStore ignoringLocks(ReplicaStore real) {
+        return replace(ReplicaStore.class, real, "get", arguments -> real.get(
+                (List<GetOperation>) arguments[0], (long) arguments[1], LockedKeys.NONE, (Runnable) arguments[3]));
+    }
+
+    /** The locks are hidden only from the {@link Proposer}, which reads the apply state when it begins a term. */
+    private static ReplicaStore losingLocks(ReplicaStore real) {
+        return replace(ReplicaStore.class, real, "applyState", none -> {
+            var state = real.applyState();
+            boolean isNewPrimary = LockedKeys.holdsAny(state.getLocks())
+                    && StackWalker.getInstance()
+                            .walk(frames -> frames.limit(8).anyMatch(frame -> frame.getMethodName().equals("evaluatorFor")));
+            return isNewPrimary ? state.toBuilder().clearLocks().build() : state;
+        });
     }
 
     private static ReplicaStore withoutSessions(Store store, PartitionId id) {

@@ -38,13 +38,21 @@ enum ShellBug {
     /** A child writes its binlog while its split is not durable in the store. */
     CHILD_VOTES_BEFORE_FLUSH(Kind.POWER_CUT),
     /** A child does not know the writes that sessions have made in its parent. */
-    CHILD_FORGETS_SESSIONS(null);
+    CHILD_FORGETS_SESSIONS(null),
+    /** Strong reads and session reads ignore the locks of transactions across partitions. */
+    READS_IGNORE_LOCKS(null),
+    /** A new primary starts without the locks that its predecessor has granted. */
+    FAILOVER_LOSES_LOCKS(Kind.TRANSFER);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;
 
     ShellBug(Kind shownBy) {
         this.shownBy = shownBy;
+    }
+
+    boolean hasTransactions() {
+        return this == NONE || compareTo(READS_IGNORE_LOCKS) >= 0;
     }
 
     /** The other bugs are found sooner in a single partition. */

@@ -361,7 +361,7 @@ final class ShellNode {
         }
 
         void transfer() {
-            Optional.ofNullable(replicas.get(world.topology.anyPartition()))
+            Optional.ofNullable(replicas.get(world.topology.anyGroup()))
                     .ifPresent(replica -> replica.decide(new Input.TransferPrimary(Optional.empty())));
         }
 

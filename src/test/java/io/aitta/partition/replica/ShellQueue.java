@@ -1,5 +1,8 @@
 package io.aitta.partition.replica;
 
+import io.aitta.proto.v1.ErrorReason;
+import java.util.stream.Stream;
+import io.aitta.common.SlotRange;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.Commands;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
@@ -17,7 +20,8 @@ import java.util.TreeSet;
 /**
  * A list in a {@link ShellWorld}. One node pushes rising numbers without waiting for the responses, and one consumer pops
  * them with blocking commands, at any node. So it must see them rise, and never see one twice. A wait with an unknown outcome
- * explains one number that is missing, or that was put back and so comes late.
+ * explains one number that is missing, or that was put back and so comes late. Half of the waits also name an empty list,
+ * which a split may put into another partition.
  */
 final class ShellQueue {
     private static final long MILLI = 1_000_000;
@@ -64,6 +68,17 @@ final class ShellQueue {
         return Write.toKeys(node.placements.ownerOf(key), slot, Commands.write(command));
     }
 
+    private Write popFromEither(ShellNode node) {
+        String empty = "empty-" + world.random.nextInt(4);
+        var slots = Stream.of(empty, key)
+                .mapToInt(each -> KeyHash.slotOf(each.getBytes(StandardCharsets.UTF_8)))
+                .summaryStatistics();
+        return Write.toKeys(
+                node.placements.ownerOf(key),
+                new SlotRange(slots.getMin(), slots.getMax()),
+                Commands.write("blpop", empty, key, 0));
+    }
+
     private void produce() {
         if (isStopped) {
             return;
@@ -100,7 +115,7 @@ final class ShellQueue {
         var process = node.process().orElseThrow();
         int number = waits;
         var wait = process.router.await(
-                write(node, "blpop", key, 0), process.deadline(DEADLINE), reply -> ended(number, reply));
+                world.random.nextBoolean() ? write(node, "blpop", key, 0) : popFromEither(node), process.deadline(DEADLINE), reply -> ended(number, reply));
         if (!isStopped && world.random.nextBoolean()) {
             world.time.after(world.random.nextLong(200 * MILLI), () -> {
                 if (node.isUp() && !process.virtual.isEnded()) {
@@ -127,7 +142,7 @@ final class ShellQueue {
         }
         if (reply instanceof WriteReply.Unknown) {
             unknownWaits++;
-        } else if (reply instanceof WriteReply.Done done && !done.decode().hasCanceled()) {
+        } else if (reply instanceof WriteReply.Done done && !done.decode().hasCanceled() && done.decode().getRejected().getReason() != ErrorReason.NO_QUORUM) {
             var texts = Commands.texts(done.decode().getRedis());
             if (texts.size() != 2) {
                 throw world.failed("a wait for " + key + " ended with " + done.decode());

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import java.util.stream.Stream;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
@@ -20,6 +21,9 @@ final class ShellTopology {
     private final Collection<ShellNode> nodes;
     private List<PartitionInfo> table;
 
+    /** Null until a table with transactions has split. */
+    private PartitionInfo coordinator;
+
     ShellTopology(ShellWorld world, Collection<ShellNode> nodes) {
         this.world = world;
         this.nodes = nodes;
@@ -35,14 +39,33 @@ final class ShellTopology {
         return table.get(world.random.nextInt(table.size())).id();
     }
 
+    /** The partitions, and the coordinator if there is one. */
+    List<PartitionInfo> groups() {
+        return Stream.concat(table.stream(), Stream.ofNullable(coordinator)).toList();
+    }
+
+    /** Often the coordinator, since every transaction needs it. */
+    PartitionId anyGroup() {
+        return coordinator != null && world.random.nextInt(3) == 0 ? coordinator.id() : anyPartition();
+    }
+
     void splitWithin(long nanos) {
-        for (int left = 1 + world.random.nextInt(MAX_SPLITS); left > 0; left--) {
-            world.time.after(world.random.nextLong(nanos), () -> {
-                var parent = anyPartition();
-                world.trace("split of %s into %d", parent, table.size());
-                publish(TestSplits.halve(table, parent.partition()));
-            });
+        if (world.hasTransactions) {
+            // An early split, so that most of the trouble meets transactions across partitions.
+            world.time.after(world.random.nextLong(nanos / 4), this::split);
         }
+        for (int left = 1 + world.random.nextInt(MAX_SPLITS); left > 0; left--) {
+            world.time.after(world.random.nextLong(nanos), this::split);
+        }
+    }
+
+    private void split() {
+        var parent = anyPartition();
+        world.trace("split of %s into %d", parent, table.size());
+        if (world.hasTransactions && coordinator == null) {
+            coordinator = PartitionInfo.bootstrapped(parent.coordinator(), List.copyOf(world.ids()));
+        }
+        publish(TestSplits.halve(table, parent.partition()));
     }
 
     void elected(PartitionId id, Primary primary) {
@@ -50,11 +73,15 @@ final class ShellTopology {
             // A test has placed this partition itself.
             return;
         }
-        var known = table.get(id.partition());
+        var known = id.isCoordinator() ? coordinator : table.get(id.partition());
         if (primary.term().isNewerThan(known.term())) {
             world.trace("%s has %s", id, primary);
             var next = new ArrayList<>(table);
-            next.set(id.partition(), known.withPrimary(primary));
+            if (id.isCoordinator()) {
+                coordinator = known.withPrimary(primary);
+            } else {
+                next.set(id.partition(), known.withPrimary(primary));
+            }
             publish(next);
         }
     }
@@ -63,7 +90,7 @@ final class ShellTopology {
         table = next;
         for (var node : nodes) {
             long most = world.random.nextBoolean() || world.isQuiet() ? 10 : 1_500;
-            world.time.after(world.random.nextLong(most * MILLI), () -> node.learn(table));
+            world.time.after(world.random.nextLong(most * MILLI), () -> node.learn(groups()));
         }
     }
 }

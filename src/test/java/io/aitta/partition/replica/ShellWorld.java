@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.history.History;
@@ -53,6 +54,7 @@ final class ShellWorld implements AutoCloseable {
     private final Map<NodeId, ShellNode> nodes = new TreeMap<>();
     private final List<ShellClient> clients = new ArrayList<>();
     private final List<ShellQueue> queues = new ArrayList<>();
+    private final List<ShellBank> banks = new ArrayList<>();
     private final Map<Link, Long> cutUntil = new HashMap<>();
     private final Map<Link, Long> lastArrival = new HashMap<>();
     private final Map<Link, Long> silentSince = new HashMap<>();
@@ -80,6 +82,9 @@ final class ShellWorld implements AutoCloseable {
      */
     long binlogBytes;
 
+    /** Whether the table gets a coordinator with its first split. */
+    boolean hasTransactions;
+
     private AssertionError failure;
     private boolean isQuiet;
     private long tasks;
@@ -98,6 +103,7 @@ final class ShellWorld implements AutoCloseable {
 
     /** @throws AssertionError telling what went wrong */
     void run() {
+        hasTransactions = planted.hasTransactions();
         nodes.values().forEach(ShellNode::start);
         detect();
         for (var node : nodes.values()) {
@@ -111,6 +117,10 @@ final class ShellWorld implements AutoCloseable {
             nodes.values().forEach(node -> queues.add(new ShellQueue(node, List.copyOf(nodes.values()), this)));
             queues.forEach(ShellQueue::begin);
         }
+        if (hasTransactions) {
+            nodes.values().forEach(node -> banks.add(new ShellBank(node, this)));
+            banks.forEach(ShellBank::resume);
+        }
         new ShellTrouble(this, List.copyOf(nodes.values())).begin();
         if (planted.hasSplits()) {
             topology.splitWithin(TROUBLE);
@@ -120,13 +130,16 @@ final class ShellWorld implements AutoCloseable {
         until(TROUBLE + RECOVERY);
         trace("%d calls until now, %d tasks", history.calls().size(), tasks);
         clients.forEach(ShellClient::expectSuccess);
+        banks.forEach(ShellBank::expectSuccess);
         until(TROUBLE + RECOVERY + QUIET_PHASE);
         clients.forEach(ShellClient::stop);
         queues.forEach(ShellQueue::stop);
+        banks.forEach(ShellBank::stop);
         until(TROUBLE + RECOVERY + 2 * QUIET_PHASE);
         clients.forEach(ShellClient::checkAllResponded);
         queues.forEach(ShellQueue::check);
-        topology.partitions().forEach(this::checkReplicasAreEqual);
+        banks.forEach(ShellBank::check);
+        topology.groups().forEach(this::checkReplicasAreEqual);
         nodes.values().forEach(ShellNode::checkHeapIsReleased);
         checkHistories();
         var verdict = Linearizability.check(history);
@@ -294,7 +307,7 @@ final class ShellWorld implements AutoCloseable {
     /** Each replica can read all that it claims to retain, without a gap, and all replicas have the same entries. */
     private void checkHistories() {
         var reads = new ArrayList<CompletableFuture<Void>>();
-        for (var partition : topology.partitions()) {
+        for (var partition : topology.groups()) {
             var contents = new HashMap<Long, Integer>();
             for (var node : nodes.values()) {
                 var replica = node.process().orElseThrow().replicas.get(partition.id());
@@ -335,14 +348,15 @@ final class ShellWorld implements AutoCloseable {
 
     private String contentOf(ShellNode node, PartitionInfo partition) {
         var replica = node.process().orElseThrow().store.replica(partition.id());
-        if (!SlotRanges.of(replica.applyState()).equals(partition.slots())) {
+        if (!SlotRanges.of(replica.applyState()).equals(partition.slots())
+ || LockedKeys.holdsAny(replica.applyState().getLocks())) {
             throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
         }
         return replica.applyState().getAppliedIndex() + " " + ShellSnapshots.digestOf(replica);
     }
 
     Optional<ShellNode> primary() {
-        var partition = topology.anyPartition();
+        var partition = topology.anyGroup();
         return nodes.values().stream()
                 .filter(node -> node.process()
                         .filter(process -> process.isPrimary(partition))

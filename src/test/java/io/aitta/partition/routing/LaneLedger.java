@@ -67,7 +67,7 @@ final class LaneLedger {
         long deadlineNanos;
         int connection;
 
-        /** The deadline of a call with {@link #keepsTrying} after its last turn. */
+        /** The deadline of a call with {@link #keepsTrying} after its last turn, or its last wait for a long load. */
         long renewedNanos;
 
         Call(String node, boolean keepsTrying, long nowNanos, long deadlineNanos) {
@@ -85,6 +85,7 @@ final class LaneLedger {
         final Kind kind;
         final Tag tag;
         boolean isCanceled;
+        private int deferrals;
 
         /** The slots in which it took effect. */
         private final BitSet applied = new BitSet();
@@ -274,6 +275,13 @@ final class LaneLedger {
     }
 
     // ---- the clients --------------------------------------------------------------------------------------------
+
+    /** A write that is deferred more than twice waits for a long load, so its lane renews the deadlines of its call. */
+    void deferred(Item item) {
+        if (++item.deferrals > 2 && item.call.keepsTrying) {
+            item.call.renewedNanos = world.time.nanos() + item.call.timeoutNanos;
+        }
+    }
 
     void responded(Item item, int weight, WriteReply reply) {
         world.trace(() -> item + " is told " + describe(reply));

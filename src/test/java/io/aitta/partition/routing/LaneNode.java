@@ -3,6 +3,11 @@ package io.aitta.partition.routing;
 import static io.aitta.partition.routing.LaneWorld.FIRST;
 import static io.aitta.partition.routing.LaneWorld.MILLI;
 
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.util.HashMap;
+import java.util.Map;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Operation;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
@@ -45,6 +50,7 @@ final class LaneNode implements Placements {
     final Lanes lanes;
 
     private final LaneWorld world;
+    private final Map<Operation, Item> itemsByOperation = new HashMap<>();
     private final List<Runnable> cancellations = new ArrayList<>();
 
     private List<PartitionInfo> topology;
@@ -215,9 +221,27 @@ final class LaneNode implements Placements {
                                         ByteString.copyFromUtf8("t").concat(id)),
                                 null);
                 };
+        itemsByOperation.put(parse(operation), item);
         return item.kind == Kind.FLUSH
                 ? Write.toAllKeys(FIRST, SlotRange.ALL, operation)
                 : Write.toKeys(FIRST, tag.slot(), operation);
+    }
+
+    /** Without the fields that a lane adds. */
+    private static Operation parse(byte[] operation) {
+        try {
+            return Operation.parseFrom(operation).toBuilder().clearSlots().clearWait().build();
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private void reportDeferrals(Lanes.Attempt attempt, List<WriteReply> replies) {
+        for (int i = 0; i < replies.size(); i++) {
+            if (replies.get(i) instanceof WriteReply.Done done && done.is(Outcome.KindCase.DEFERRED)) {
+                Optional.ofNullable(itemsByOperation.get(parse(attempt.operations().get(i)))).ifPresent(world.ledger::deferred);
+            }
+        }
     }
 
     // ---- the network --------------------------------------------------------------------------------------------
@@ -233,6 +257,7 @@ final class LaneNode implements Placements {
             if (!isSettled.getAndSet(true) && !isDead) {
                 world.trace(() -> "#" + number + " gets "
                         + replies.stream().map(LaneLedger::describe).toList());
+                reportDeferrals(attempt, replies);
                 try {
                     isCorrupting = world.breaksLaneOf(this)
                             && attempt.stamp() != null

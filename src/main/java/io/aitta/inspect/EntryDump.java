@@ -5,6 +5,8 @@ import com.google.protobuf.TextFormat;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Locks;
+import io.aitta.proto.record.v1.Turn;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -13,6 +15,7 @@ import io.aitta.raft.Term;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * A log entry, or another row of a binlog, in human-readable form. Values are not shown, only their sizes.
@@ -75,7 +78,24 @@ public record EntryDump(String partition, long row, long index, long term, Strin
         var lines = new ArrayList<String>();
         effects.getChangesList().forEach(change -> lines.add(describe(change)));
         effects.getMarkersList().forEach(name -> lines.add("marker " + quoted(name)));
+        if (effects.hasAppliedWrites()) {
+            var applied = effects.getAppliedWrites();
+            lines.add(applied.getChanges() + " of these changes are the write set of " + describe(applied.getTurn()));
+        }
+        if (effects.hasLocks()) {
+            lines.add(describe(effects.getLocks()));
+        }
         return lines.isEmpty() ? List.of("no changes") : lines;
+    }
+
+    private static String describe(Locks locks) {
+        String keys = locks.getKeysList().stream().map(EntryDump::quoted).collect(Collectors.joining(", "));
+        return "lock " + (locks.getAll() ? "all keys" : keys.isEmpty() ? "nothing" : keys) + " for "
+                + describe(locks.getTurn());
+    }
+
+    private static String describe(Turn turn) {
+        return "turn " + turn.getTerm() + "." + turn.getCounter();
     }
 
     private static String describe(Change change) {

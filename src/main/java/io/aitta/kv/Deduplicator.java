@@ -151,12 +151,13 @@ final class Deduplicator {
 
     /**
      * Like {@link #remember}, for an operation that the table's coordinator has applied. Its client may have given the
-     * operation up and acknowledged it meanwhile. The outcome is then dropped, because a retry is rejected anyway.
+     * operation up and acknowledged it meanwhile, or a faulty client may have used the stamp for other keys. The outcome is
+     * then dropped, because a retry is rejected anyway.
      */
     void rememberCommitted(SessionRecord applied, long timestampMillis) {
         var stamp = applied.getStamp();
         var session = sessions.find(stamp.getClientId());
-        if (session == null || stamp.getSequence() >= session.acknowledgedBelow()) {
+        if (session == null || stamp.getSequence() >= session.acknowledgedBelow() && session.outcomeOf(stamp) == null) {
             remember(stamp, applied.getKeysChecksum(), applied.getOutcome().toByteArray(), timestampMillis);
         }
     }

@@ -303,6 +303,23 @@ class PartitionLocksTest {
         assertThat(state.read("a")).contains("once");
     }
 
+    /** The write set would otherwise break an invariant of the session at every primary, for ever. */
+    @Test
+    void aWriteSetIsAppliedAlthoughItsClientHasReusedOrAcknowledgedTheStamp() {
+        var stamp = SessionStamp.newBuilder().setClientId(bytes("client"));
+        var writes = setting(1, "a", "new", 9);
+        for (long sequence = 1; sequence <= 2; sequence++) {
+            writes.addSessions(SessionRecord.newBuilder().setStamp(stamp.setSequence(sequence)));
+        }
+        step(lock(1, "a"));
+        write(Operations.set(
+                bytes("b"), bytes("1"), stamp.setAcknowledgedBelow(2).build()));
+
+        step(lock(2).setWrites(writes));
+
+        assertThat(state.read("a")).contains("new");
+    }
+
     @Test
     void anElementOfAWriteSetGoesToAWaiterBeforeTheNextTurn() {
         var elsewhere = new MemoryState();

@@ -1,16 +1,16 @@
 package io.aitta.partition.replica;
 
-import java.util.List;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.kv.space.LockedKeys;
 import com.google.common.reflect.Reflection;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.LockedKeys;
+import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import java.lang.reflect.InvocationTargetException;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
@@ -26,9 +26,17 @@ final class FaultyStore {
             case CHILD_FORGETS_SESSIONS ->
                 replace(Store.class, real, "replica", arguments -> withoutSessions(real, (PartitionId) arguments[0]));
             case READS_IGNORE_LOCKS ->
-                replace(Store.class, real, "replica", arguments -> ignoringLocks(real.replica((PartitionId) arguments[0])));
+                replace(
+                        Store.class,
+                        real,
+                        "replica",
+                        arguments -> ignoringLocks(real.replica((PartitionId) arguments[0])));
             case FAILOVER_LOSES_LOCKS ->
-                replace(Store.class, real, "replica", arguments -> losingLocks(real.replica((PartitionId) arguments[0])));
+                replace(
+                        Store.class,
+                        real,
+                        "replica",
+                        arguments -> losingLocks(real.replica((PartitionId) arguments[0])));
             default -> real;
         };
     }
@@ -44,8 +52,13 @@ final class FaultyStore {
 
     @SuppressWarnings("unchecked")
     private static ReplicaStore ignoringLocks(ReplicaStore real) {
-        return replace(ReplicaStore.class, real, "get", arguments -> real.get(
-                (List<GetOperation>) arguments[0], (long) arguments[1], LockedKeys.NONE, (Runnable) arguments[3]));
+        return replace(
+                ReplicaStore.class,
+                real,
+                "get",
+                arguments ->
+                        real.get((List<GetOperation>) arguments[0], (long) arguments[1], LockedKeys.NONE, (Runnable)
+                                arguments[3]));
     }
 
     /** The locks are hidden only from the {@link Proposer}, which reads the apply state when it begins a term. */
@@ -53,8 +66,8 @@ final class FaultyStore {
         return replace(ReplicaStore.class, real, "applyState", none -> {
             var state = real.applyState();
             boolean isNewPrimary = LockedKeys.holdsAny(state.getLocks())
-                    && StackWalker.getInstance()
-                            .walk(frames -> frames.limit(8).anyMatch(frame -> frame.getMethodName().equals("evaluatorFor")));
+                    && StackWalker.getInstance().walk(frames -> frames.limit(8)
+                            .anyMatch(frame -> frame.getMethodName().equals("evaluatorFor")));
             return isNewPrimary ? state.toBuilder().clearLocks().build() : state;
         });
     }

@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.history.Operation;
+import io.aitta.history.Response;
 import io.aitta.kv.Commands;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.Operations;
@@ -20,8 +22,6 @@ import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
-import io.aitta.history.Operation;
-import io.aitta.history.Response;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -189,7 +189,8 @@ final class ShellBank {
     /** A session read at any node sees the transfer. The partitions that do not own the counter reject the read. */
     private void readInSession(String counter, Outcome transfer) {
         long written = transfer.getRedis().getElements(1).getInteger();
-        var other = world.node(List.copyOf(world.ids()).get(world.random.nextInt(world.ids().size())));
+        var other = world.node(
+                List.copyOf(world.ids()).get(world.random.nextInt(world.ids().size())));
         for (var locked : other.isUp() ? transfer.getLockedAtList() : List.<PartitionIndex>of()) {
             var partition = node.placements.ownerOf(counter).sibling(locked.getPartition());
             var level = new ReadLevel.Session(locked.getIndex());

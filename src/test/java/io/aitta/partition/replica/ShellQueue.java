@@ -1,21 +1,21 @@
 package io.aitta.partition.replica;
 
-import io.aitta.proto.v1.ErrorReason;
-import java.util.stream.Stream;
-import io.aitta.common.SlotRange;
 import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * A list in a {@link ShellWorld}. One node pushes rising numbers without waiting for the responses, and one consumer pops
@@ -115,7 +115,9 @@ final class ShellQueue {
         var process = node.process().orElseThrow();
         int number = waits;
         var wait = process.router.await(
-                world.random.nextBoolean() ? write(node, "blpop", key, 0) : popFromEither(node), process.deadline(DEADLINE), reply -> ended(number, reply));
+                world.random.nextBoolean() ? write(node, "blpop", key, 0) : popFromEither(node),
+                process.deadline(DEADLINE),
+                reply -> ended(number, reply));
         if (!isStopped && world.random.nextBoolean()) {
             world.time.after(world.random.nextLong(200 * MILLI), () -> {
                 if (node.isUp() && !process.virtual.isEnded()) {
@@ -142,7 +144,9 @@ final class ShellQueue {
         }
         if (reply instanceof WriteReply.Unknown) {
             unknownWaits++;
-        } else if (reply instanceof WriteReply.Done done && !done.decode().hasCanceled() && done.decode().getRejected().getReason() != ErrorReason.NO_QUORUM) {
+        } else if (reply instanceof WriteReply.Done done
+                && !done.decode().hasCanceled()
+                && done.decode().getRejected().getReason() != ErrorReason.NO_QUORUM) {
             var texts = Commands.texts(done.decode().getRedis());
             if (texts.size() != 2) {
                 throw world.failed("a wait for " + key + " ended with " + done.decode());

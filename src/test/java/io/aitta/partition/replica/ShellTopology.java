@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import java.util.stream.Stream;
 import io.aitta.common.PartitionId;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
@@ -8,6 +7,7 @@ import io.aitta.topology.TestSplits;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The orchestrator of a {@link ShellWorld}. It splits partitions at random moments, and unlike the real one does not

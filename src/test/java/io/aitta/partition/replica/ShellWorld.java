@@ -1,11 +1,11 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.space.LockedKeys;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.history.History;
 import io.aitta.history.Linearizability;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.sim.VirtualTime;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.topology.PartitionInfo;
@@ -349,7 +349,7 @@ final class ShellWorld implements AutoCloseable {
     private String contentOf(ShellNode node, PartitionInfo partition) {
         var replica = node.process().orElseThrow().store.replica(partition.id());
         if (!SlotRanges.of(replica.applyState()).equals(partition.slots())
- || LockedKeys.holdsAny(replica.applyState().getLocks())) {
+                || LockedKeys.holdsAny(replica.applyState().getLocks())) {
             throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
         }
         return replica.applyState().getAppliedIndex() + " " + ShellSnapshots.digestOf(replica);

@@ -3,12 +3,8 @@ package io.aitta.partition.routing;
 import static io.aitta.partition.routing.LaneWorld.FIRST;
 import static io.aitta.partition.routing.LaneWorld.MILLI;
 
-import com.google.protobuf.InvalidProtocolBufferException;
-import java.util.HashMap;
-import java.util.Map;
-import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.Operation;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -28,14 +24,18 @@ import io.aitta.partition.routing.LaneLedger.Item;
 import io.aitta.partition.routing.LaneLedger.Kind;
 import io.aitta.partition.routing.LaneLedger.Tag;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Membership;
 import io.aitta.topology.PartitionInfo;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -230,7 +230,10 @@ final class LaneNode implements Placements {
     /** Without the fields that a lane adds. */
     private static Operation parse(byte[] operation) {
         try {
-            return Operation.parseFrom(operation).toBuilder().clearSlots().clearWait().build();
+            return Operation.parseFrom(operation).toBuilder()
+                    .clearSlots()
+                    .clearWait()
+                    .build();
         } catch (InvalidProtocolBufferException e) {
             throw new AssertionError(e);
         }
@@ -239,7 +242,9 @@ final class LaneNode implements Placements {
     private void reportDeferrals(Lanes.Attempt attempt, List<WriteReply> replies) {
         for (int i = 0; i < replies.size(); i++) {
             if (replies.get(i) instanceof WriteReply.Done done && done.is(Outcome.KindCase.DEFERRED)) {
-                Optional.ofNullable(itemsByOperation.get(parse(attempt.operations().get(i)))).ifPresent(world.ledger::deferred);
+                Optional.ofNullable(
+                                itemsByOperation.get(parse(attempt.operations().get(i))))
+                        .ifPresent(world.ledger::deferred);
             }
         }
     }

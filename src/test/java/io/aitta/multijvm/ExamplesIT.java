@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.abort;
 
+import io.aitta.api.redis.RespClient;
 import com.google.common.collect.ImmutableMap;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
@@ -113,6 +114,12 @@ class ExamplesIT {
             programs.forEach((name, program) -> assertEachJobRanOnce(name, program.result()));
         }
         runRedisLibraries(cluster);
+        try (var redis = new RespClient(cluster.node(3).redisAddress())) {
+            assertThat(redis.call("INFO")).asString().contains("redis_mode:standalone", "cluster_enabled:0");
+            assertThat(redis.call("SENTINEL", "get-master-addr-by-name", "default")).isInstanceOf(List.class);
+            assertThat(redis.call("SELECT", "1")).isEqualTo("OK");
+            assertThat(redis.call("DBSIZE")).hasToString("0");
+        }
     }
 
     private static Program jobQueue(Cluster cluster, String language, String file, Map<String, String> environment) {

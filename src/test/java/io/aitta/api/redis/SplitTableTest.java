@@ -36,6 +36,15 @@ class SplitTableTest extends RedisNodeFixture {
     }
 
     @Test
+    void aTransactionPublishesItsMessagesBeforeItsReply() {
+        var redis = connectToSplitTable();
+        var subscriber = connect();
+        subscriber.call("SUBSCRIBE", "split-news");
+        send(redis, "MULTI", "MSET a 1 b 1", "PUBLISH split-news first", "EXEC", "PUBLISH split-news second");
+        expect(subscriber, "[message, split-news, first]", "[message, split-news, second]");
+    }
+
+    @Test
     void aWatchedKeyOfAnotherPartitionAbortsATransaction() {
         var redis = connectToSplitTable();
         expect(send(redis, "WATCH a", "MULTI", "SET b 1", "EXEC", "WATCH a"), "OK", "OK", "QUEUED", "[OK]", "OK");

@@ -3,6 +3,7 @@ require 'sidekiq'
 require 'sidekiq/api'
 
 $stdout.sync = true
+Redis.silence_deprecations = true
 
 class Mail
   include Sidekiq::Worker

@@ -260,7 +260,7 @@ class ExamplesIT {
     /** Skips the test if this command cannot be run. */
     private static void needs(String... command) {
         Prerequisites.require(
-                Programs.find(command[0]).isPresent() && run(command).status() == 0,
+                (Files.isExecutable(Path.of(command[0])) || Programs.find(command[0]).isPresent()) && run(command).status() == 0,
                 "'" + String.join(" ", command) + "' to work");
     }
 

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.abort;
 
-import io.aitta.api.redis.RespClient;
 import com.google.common.collect.ImmutableMap;
 import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
+import io.aitta.api.redis.RespClient;
 import io.aitta.api.redis.SplitRedis;
 import io.aitta.common.NewTables;
 import io.aitta.config.Directories;
@@ -102,6 +102,7 @@ class ExamplesIT {
         needs(DEBIAN_PYTHON, "-c", "import celery, redis");
         var modules = installedByNpm(Path.of("examples", "bullmq")).resolve("node_modules");
         var cluster = stage.cluster(Cluster.Plan.of(3));
+        cluster.start();
         var environment = Map.of("NODE_PATH", modules.toString());
         try (var bullMq = jobQueue(cluster, "node", "bullmq.cjs", environment);
                 var sidekiq = jobQueue(cluster, "ruby", "sidekiq_jobs.rb", environment);
@@ -116,7 +117,8 @@ class ExamplesIT {
         runRedisLibraries(cluster);
         try (var redis = new RespClient(cluster.node(3).redisAddress())) {
             assertThat(redis.call("INFO")).asString().contains("redis_mode:standalone", "cluster_enabled:0");
-            assertThat(redis.call("SENTINEL", "get-master-addr-by-name", "default")).isInstanceOf(List.class);
+            assertThat(redis.call("SENTINEL", "get-master-addr-by-name", "default"))
+                    .isInstanceOf(List.class);
             assertThat(redis.call("SELECT", "1")).isEqualTo("OK");
             assertThat(redis.call("DBSIZE")).hasToString("0");
         }
@@ -260,7 +262,9 @@ class ExamplesIT {
     /** Skips the test if this command cannot be run. */
     private static void needs(String... command) {
         Prerequisites.require(
-                (Files.isExecutable(Path.of(command[0])) || Programs.find(command[0]).isPresent()) && run(command).status() == 0,
+                (Files.isExecutable(Path.of(command[0]))
+                                || Programs.find(command[0]).isPresent())
+                        && run(command).status() == 0,
                 "'" + String.join(" ", command) + "' to work");
     }
 

@@ -72,7 +72,8 @@ final class ImportSimulation {
         THE_SIDES_ARE_NOT_COMPARED,
         LOST_CHANGES_ARE_NOT_NOTICED,
         MOVING_SLOTS_ARE_NOT_NOTICED,
-        A_STALLED_LINK_COUNTS_AS_IDLE;
+        A_STALLED_LINK_COUNTS_AS_IDLE,
+        TRANSACTIONS_ARE_DIVIDED;
 
         /** The faults that expose this bug. Without the other faults, few seeds find it. */
         List<Fault> triggers() {
@@ -141,12 +142,18 @@ final class ImportSimulation {
      * @param seen counts the faults and the advice
      */
     ImportSimulation(long seed, Bug bug, List<Fault> onlyFaults, Map<String, Integer> seen) {
+        this(seed, bug, onlyFaults, seen, false);
+    }
+
+    /** @param crossesPartitions whether a single Redis, whose transactions have any keys, goes into a table that splits */
+    ImportSimulation(long seed, Bug bug, List<Fault> onlyFaults, Map<String, Integer> seen, boolean crossesPartitions) {
         random = new Random(new SplittableRandom(seed).nextLong());
         this.bug = bug;
         this.seen = seen;
-        boolean isCluster = random.nextInt(3) > 0;
+        boolean isCluster = random.nextInt(3) > 0 && !crossesPartitions;
         source = new SimulatedSource(random, isCluster ? 1 + random.nextInt(3) : 1, isCluster);
-        table = new SimulatedTable(isCluster);
+        source.hasTwins = crossesPartitions;
+        table = new SimulatedTable(isCluster || crossesPartitions);
         Stream.of(Fault.values()).filter(fault -> random.nextBoolean()).forEach(faults::add);
         if (random.nextBoolean()) {
             // These often make the import start again, which would hide what it has got wrong before.
@@ -563,7 +570,7 @@ final class ImportSimulation {
 
         @Override
         public boolean hasTransactionsAcrossPartitions() {
-            return false;
+            return source.hasTwins && bug != Bug.TRANSACTIONS_ARE_DIVIDED;
         }
 
         @Override

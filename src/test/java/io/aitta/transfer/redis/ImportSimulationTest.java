@@ -22,6 +22,21 @@ class ImportSimulationTest {
         System.out.println(seen);
     }
 
+    @Test
+    void transactionsAcrossPartitionsAreAppliedWholeAndOnce() {
+        Seeds.each(Tier.seeds("aitta.import.seeds", 20, 20, 1_000), seed -> runAcrossPartitions(seed, Bug.NONE));
+    }
+
+    @Test
+    void anImportThatDividesTransactionsIsFound() {
+        Seeds.find(
+                Bug.TRANSACTIONS_ARE_DIVIDED, 1, 100, seed -> runAcrossPartitions(seed, Bug.TRANSACTIONS_ARE_DIVIDED));
+    }
+
+    private static void runAcrossPartitions(long seed, Bug bug) {
+        new ImportSimulation(seed, bug, List.of(), new TreeMap<>(), true).run();
+    }
+
     @ParameterizedTest
     @CsvSource({
         "OUTDATED_KEYS_ARE_NOT_SAVED, 2",

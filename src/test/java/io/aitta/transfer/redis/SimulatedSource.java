@@ -34,6 +34,14 @@ final class SimulatedSource {
     static final List<String> TAGS = List.of("{a}", "{b}", "{c}", "{d}", "{e}", "{f}", "{g}", "{h}");
     static final List<String> NAMES = List.of("counter", "timer", "list", "copy", LARGE);
 
+    static final String TWIN = "twin";
+
+    /** Two counters in different halves of the slots, which only change together. */
+    static final List<String> TWINS = List.of("{a}" + TWIN, "{b}" + TWIN);
+
+    /** Whether transactions also increment the {@link #TWINS}. Not in a cluster. */
+    boolean hasTwins;
+
     /** @param items the one value of a string, or the items of a list */
     record Value(boolean isList, List<String> items, boolean expires) {}
 
@@ -167,6 +175,9 @@ final class SimulatedSource {
                     ownerOf(slotOf(tag)).emit("MULTI");
                     increment(tag + "counter");
                     push(tag + "list");
+                    if (hasTwins) {
+                        TWINS.forEach(this::increment);
+                    }
                     ownerOf(slotOf(tag)).emit("EXEC");
                 }
             }

@@ -1,12 +1,18 @@
 package io.aitta.transfer.redis;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryRedis;
+import io.aitta.kv.OneTurn;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.redis.SimulatedSource.Value;
 import java.util.ArrayList;
@@ -49,12 +55,44 @@ final class SimulatedTable {
         }
     }
 
-    /** Runs FOLLOW or REPLAY on the partition that the command's key selects. */
+    /** Runs FOLLOW or REPLAY, and checks that no transaction of the source has taken effect in part. */
     RedisReply execute(List<ByteString> words) {
+        var texts = words.stream().map(ByteString::toStringUtf8).toList();
+        if (texts.stream().noneMatch(SimulatedSource.TWINS::contains)
+                || !texts.contains("INCR")
+                || texts.contains("FLUSHALL")) {
+            return send(words);
+        }
+        long before = differenceOfTwins();
+        var reply = send(words);
+        assertThat(differenceOfTwins())
+                .as("the difference of two counters after %s", texts)
+                .isEqualTo(before);
+        return reply;
+    }
+
+    private long differenceOfTwins() {
+        var values = SimulatedSource.TWINS.stream()
+                .map(key -> Long.parseLong(partitionOf(key).state.read(key).orElse("0")))
+                .toList();
+        return values.get(0) - values.get(1);
+    }
+
+    /** Runs a command at the coordinator, or on the partition that its key selects. */
+    private RedisReply send(List<ByteString> words) {
         String name = words.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
         var key = words.get(name.equals("replay") ? 4 : words.size() - 1);
         var arguments = new ArrayList<Object>(words);
         arguments.set(0, name);
+        if (words.get(2).toStringUtf8().equals("ACROSS")) {
+            var operation = Operation.newBuilder()
+                    .setRedis(Commands.request(Commands.command(arguments.toArray())))
+                    .setSlots(SlotRanges.encode(SlotRange.ALL));
+            var states = partitions.values().stream()
+                    .map(partition -> partition.state)
+                    .toList();
+            return replyIn(OneTurn.run(states, NOW_MILLIS, operation.build().toByteArray()));
+        }
         return run(partitionOf(key.toStringUtf8()), arguments.toArray());
     }
 
@@ -69,6 +107,10 @@ final class SimulatedTable {
                 .state
                 .apply(NOW_MILLIS, Commands.write(request.build()))
                 .get(0);
+        return replyIn(outcome);
+    }
+
+    private static RedisReply replyIn(Outcome outcome) {
         if (outcome.hasRejected()) {
             throw new AssertionError("the table has diverged from Redis: " + outcome.getRejected());
         }
@@ -109,7 +151,7 @@ final class SimulatedTable {
         var content = new TreeMap<String, Value>();
         for (String tag : SimulatedSource.TAGS) {
             var partition = partitionOf(tag);
-            for (String name : SimulatedSource.NAMES) {
+            for (String name : Iterables.concat(SimulatedSource.NAMES, List.of(SimulatedSource.TWIN))) {
                 String key = tag + name;
                 Object type = partition.call("type", key);
                 if (!type.equals("none")) {

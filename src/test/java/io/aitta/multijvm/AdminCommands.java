@@ -1,5 +1,8 @@
 package io.aitta.multijvm;
 
+import io.aitta.proto.v1.Topology;
+import io.aitta.proto.v1.Table;
+import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
@@ -170,12 +173,12 @@ final class AdminCommands {
             if (migrations.getPlanned() > 0) {
                 open.add(migrations.getPlanned() + " planned");
             }
-            topology.getPartitionsList().stream()
+            groupsOf(topology)
                     .filter(one -> one.getReplicasWanted() != voters(one))
                     .map(one -> one.getTable() + "/" + one.getPartition() + " has " + voters(one) + " of "
                             + one.getReplicasWanted() + " replicas")
                     .forEach(open::add);
-            topology.getPartitionsList().stream()
+            groupsOf(topology)
                     .filter(one ->
                             one.getReplicasList().stream().noneMatch(replica -> replica.getRole() == Role.ROLE_PRIMARY))
                     .map(one -> one.getTable() + "/" + one.getPartition() + " has no primary")
@@ -184,6 +187,12 @@ final class AdminCommands {
         } catch (StatusRuntimeException notNow) {
             return List.of(notNow.toString());
         }
+    }
+
+    private static Stream<Partition> groupsOf(Topology topology) {
+        return Stream.concat(
+                topology.getPartitionsList().stream(),
+                topology.getTablesList().stream().filter(Table::hasCoordinator).map(Table::getCoordinator));
     }
 
     private static long voters(Partition partition) {
@@ -208,7 +217,7 @@ final class AdminCommands {
 
     /** How many replicas, of all tables, the node has according to the topology. */
     long replicasOn(NodeProcess node) {
-        return cluster.topology().getPartitionsList().stream()
+        return groupsOf(cluster.topology())
                 .flatMap(partition -> partition.getReplicasList().stream())
                 .map(Replica::getNode)
                 .filter(node.id::equals)

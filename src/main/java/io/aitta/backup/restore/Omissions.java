@@ -68,7 +68,7 @@ record Omissions(RestoreTarget target, Consumer<String> warnings) {
             return;
         }
         if (existing.get().getSharded() && !table.sharded()) {
-            warnings.accept(kept + "stays sharded, although it was a single-partition table" + advice);
+            warnings.accept(kept + "stays sharded, although it had split only on command" + advice);
         }
         if (hadIndex && !existing.get().getOptions().getOrderedIndex()) {
             warnings.accept(kept + "does not get its ordered index" + (table.sharded() ? "" : advice));

@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.common.PartitionId;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.proto.v1.PartitionName;
@@ -106,7 +107,8 @@ final class NodeRemoveCommand extends AdminCliCommand.ForNode {
                     .append(": ")
                     .append(partitions.stream()
                             .limit(MAX_NAMED)
-                            .map(partition -> partition.getTable() + "/" + partition.getPartition())
+                            .map(partition -> partition.getTable() + "/" + partition.getPartition()
+                                    + (partition.getPartition() == PartitionId.COORDINATOR ? " (a coordinator, without keys)" : ""))
                             .collect(Collectors.joining(", ")));
             if (partitions.size() > MAX_NAMED) {
                 text.append(" and ").append(partitions.size() - MAX_NAMED).append(" more");

@@ -103,7 +103,10 @@ public final class RejoinRules {
             return Optional.of(waits(
                     id,
                     "its former one had the only replica of " + names(lastCopies) + ". If that directory still exists,"
-                            + " start the node with it. Otherwise drop the table, and restore it from a backup"));
+                            + " start the node with it. Otherwise "
+                            + (lastCopies.stream().allMatch(partition -> partition.id().isCoordinator())
+                                    ? "replace the coordinator, which holds no keys (docs/RECOVERY.md)"
+                                    : "drop the table, and restore it from a backup")));
         } else if (!held.isEmpty() && !blocked.isEmpty()) {
             return Optional.of(waits(
                     id,

@@ -1,0 +1,132 @@
+package io.aitta.multijvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.cli.Shell;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
+import io.aitta.common.PartitionId;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * The only replica of a table's coordinator is lost in the middle of its turns. The test does what {@code aitta check}
+ * advises. The keys a and b are in different partitions.
+ */
+@Timeout(360)
+class LostCoordinatorIT {
+    private static final String TABLE = "t";
+    private static final int WRITERS = 8;
+    private static final Duration LIMIT = Duration.ofSeconds(90);
+    private static final Pattern ADVICE = Pattern.compile("aitta (partition recover t 256 --unsafe)");
+
+    @RegisterExtension
+    final Stage stage = new Stage();
+
+    @Test
+    void aCoordinatorWhoseReplicasAreAllLostIsReplacedAndReleasesItsLocks() {
+        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
+        cluster.awaitWhole();
+        var commands = new AdminCommands(cluster);
+        var all = new Shell(cluster.node(1).endpoint().toString());
+        succeeds(all, "table create t --manual-splits --replicas 1");
+        succeeds(all, "rebalance pause");
+        succeeds(all, "table split t --partitions 2 --wait --within 90s");
+        NodeProcess lost = moveCoordinatorAside(cluster, commands, all);
+        List<NodeProcess> others = cluster.allBut(lost);
+        var shell = new Shell(others.get(0).endpoint() + "," + others.get(1).endpoint());
+        var table = cluster.client(Duration.ofSeconds(3), others).table(TABLE);
+
+        killDuringTurns(cluster, lost, table);
+        // Between two turns, no key is locked. With several writers, the kill seldom falls there.
+        Await.until(
+                () -> "check reports the lock, or there is none: " + check(shell),
+                LIMIT,
+                () -> check(shell).contains("has had keys locked") || areUnlocked(table));
+        stage.say("%s", check(shell));
+        Await.until("a key that was not locked is written", LIMIT, () -> succeeds(table, "SET", "c", "1"));
+
+        String recover = "--timeout 30s partition recover t 256 --unsafe --yes-i-accept-loss";
+        assertThat(shell.runLine(recover).status()).as("its node may come back").isNotZero();
+        Await.until("the node is declared lost", LIMIT, () -> shell.runLine("node remove " + lost.id + " --force --yes").status() == 0);
+        cluster.forget(lost);
+        Await.until(() -> "check advises: " + check(shell), LIMIT, () -> check(shell).contains("lost all its replicas"));
+        var advice = ADVICE.matcher(check(shell));
+        assertThat(advice.find()).isTrue();
+        stage.say("%s", succeeds(shell, advice.group(1) + " --yes-i-accept-loss"));
+
+        Await.until("the locks are released without a further transaction", LIMIT, () -> areUnlocked(table));
+        Await.until("transactions run again", LIMIT, () -> succeeds(table, "MSET", "a", "last", "b", "last"));
+        assertThat(table.execute("MGET", "a", "b").await().getElementsList())
+                .extracting(value -> value.getText().toStringUtf8())
+                .containsExactly("last", "last");
+        Await.until(() -> "the table is well: " + check(shell), LIMIT, () -> !check(shell).matches("(?s).*\\bt/\\d.*"));
+    }
+
+    /** Moves the coordinator to a node without a partition of the table, and returns that node. */
+    private static NodeProcess moveCoordinatorAside(Cluster cluster, AdminCommands commands, Shell shell) {
+        String holder = commands.describe(TABLE, PartitionId.COORDINATOR).getReplicas(0).getNode();
+        NodeProcess target = cluster.allBut(cluster.node(holder)).stream()
+                .filter(node -> node != cluster.orchestrator())
+                .findFirst()
+                .orElseThrow();
+        succeeds(shell, "migrate t 256 " + holder + " " + target.id);
+        commands.awaitSettled();
+        return target;
+    }
+
+    private static void killDuringTurns(Cluster cluster, NodeProcess node, AittaTable table) {
+        var continues = new AtomicBoolean(true);
+        var written = new AtomicInteger();
+        var threads = Executors.newFixedThreadPool(WRITERS);
+        Runnable writer = () -> {
+            while (continues.get()) {
+                written.addAndGet(succeeds(table, "MSET", "a", "1", "b", "1") ? 1 : 0);
+            }
+        };
+        var writers = IntStream.range(0, WRITERS)
+                .mapToObj(i -> CompletableFuture.runAsync(writer, threads))
+                .toList();
+        try {
+            Await.until("transactions run", LIMIT, () -> written.get() > 100);
+            cluster.kill(node);
+        } finally {
+            continues.set(false);
+            threads.shutdown();
+        }
+        writers.forEach(CompletableFuture::join);
+    }
+
+    private static boolean areUnlocked(AittaTable table) {
+        return succeeds(table, "GET", "a") && succeeds(table, "GET", "b");
+    }
+
+    private static boolean succeeds(AittaTable table, String... command) {
+        try {
+            table.execute(command).await();
+            return true;
+        } catch (AittaException unavailable) {
+            return false;
+        }
+    }
+
+    private static String check(Shell shell) {
+        return shell.runLine("--timeout 30s check").out();
+    }
+
+    private static String succeeds(Shell shell, String line) {
+        var result = shell.runLine("--timeout 30s " + line);
+        assertThat(result.status()).as("%s: %s", line, result.err()).isZero();
+        return result.out();
+    }
+}

@@ -205,8 +205,11 @@ final class ForcedRecovery {
                 + directory.path().resolve(REPORT));
         for (PartitionInfo partition : forced.topology().partitions()) {
             PartitionId id = partition.id();
-            if (!id.equals(PartitionId.META)) {
-                var end = Optional.ofNullable(forced.sources().get(id)).map(ForcedTopology.Source::end);
+            var end = Optional.ofNullable(forced.sources().get(id)).map(ForcedTopology.Source::end);
+            if (id.isCoordinator()) {
+                lines.add(id.table() + "/" + id.partition() + " (coordinator): "
+                        + end.map(ForcedRecovery::kept).orElse("replaced with an empty one; it holds no keys"));
+            } else if (!id.equals(PartitionId.META)) {
                 lines.add(id.table() + "/" + id.partition() + " (slots "
                         + partition.slots().first() + " to "
                         + partition.slots().last() + "): "

@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.common.PartitionId;
 import io.aitta.cli.command.Clients;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
@@ -106,7 +107,7 @@ final class RegionFailoverCommand extends AdminCliCommand {
                 .collect(Collectors.toSet());
         // A partition without a surviving replica has a lost node as a placeholder for its primary. Such nodes count as
         // up here, so the command does not wait for those partitions.
-        long waiting = topology.getPartitionsList().stream()
+        long waiting = TopologyReport.merged(topology.getPartitionsList(), TopologyReport.coordinators(topology.getTablesList())).stream()
                 .filter(partition -> !up.contains(TopologyReport.holders(partition, Role.ROLE_PRIMARY)))
                 .count();
         boolean isNew = topology.getClusterId().equals(begun.getClusterId());
@@ -154,7 +155,9 @@ final class RegionFailoverCommand extends AdminCliCommand {
 
     private static String loss(KeptPartition partition) {
         if (partition.getNode().isEmpty()) {
-            return "EVERYTHING: no survivor has a replica";
+            return partition.getPartition() == PartitionId.COORDINATOR
+                    ? "no keys: this is the table's coordinator, which is replaced"
+                    : "EVERYTHING: no survivor has a replica";
         } else if (partition.getComplete()) {
             return "nothing: a majority of its voters has survived";
         }

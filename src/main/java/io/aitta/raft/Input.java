@@ -9,7 +9,8 @@ public sealed interface Input {
     /**
      * Bootstraps the group with this membership. Does nothing if the replica knows a membership already.
      *
-     * @param after the group's primaries have later terms than this one, which matters if it replaces another group
+     * @param after the group's primaries have later terms than this one, which matters if it replaces another group. It must be
+     *     the same on all initial voters
      */
     record Bootstrap(Membership membership, Term after) implements Input {
         public Bootstrap(Membership membership) {

@@ -159,8 +159,7 @@ public final class RaftNode {
                 primary.logRead(read, ready, nowNanos);
             }
         } else if (input instanceof Input.Bootstrap bootstrap) {
-            join(bootstrap.after(), ready);
-            bootstrap(bootstrap.membership(), ready, nowNanos);
+            bootstrap(bootstrap.membership(), bootstrap.after(), ready, nowNanos);
         } else if (input instanceof Input.Join join) {
             join(join.atLeast(), ready);
         } else if (input instanceof Input.Committed entry) {
@@ -539,9 +538,16 @@ public final class RaftNode {
         }
     }
 
-    private void bootstrap(Membership membership, Ready ready, long now) {
+    private void bootstrap(Membership membership, Term after, Ready ready, long now) {
         if (state.isBlank()) {
+            join(after, ready);
             ready.events().add(new BinlogEvent.Bootstrapped(membership));
+            if (after.isNewerThan(Term.ZERO) && state.log().lastIndex().equals(LogIndex.ZERO)) {
+                // Only a log that ends in the current recovery epoch may lead. All initial voters write this same
+                // entry.
+                var first = new Entry(LogIndex.ZERO.next(), after, Command.NOOP);
+                ready.events().add(new BinlogEvent.Appended(List.of(first)));
+            }
             if (knownPrimary.isEmpty()) {
                 election.schedule(now, membership);
             }

@@ -1,8 +1,5 @@
 package io.aitta.multijvm;
 
-import io.aitta.proto.v1.Topology;
-import io.aitta.proto.v1.Table;
-import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
@@ -24,6 +21,8 @@ import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -33,6 +32,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** Sends administrative requests to a {@link Cluster}, through any node that is ready. */
 final class AdminCommands {

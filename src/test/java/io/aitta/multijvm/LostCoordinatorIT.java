@@ -15,6 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * The only replica of a table's coordinator is lost in the middle of its turns. The test does what {@code aitta check}
  * advises. The keys a and b are in different partitions.
  */
+@Tag("nightly")
 @Timeout(360)
 class LostCoordinatorIT {
     private static final String TABLE = "t";
@@ -58,9 +60,13 @@ class LostCoordinatorIT {
 
         String recover = "--timeout 30s partition recover t 256 --unsafe --yes-i-accept-loss";
         assertThat(shell.runLine(recover).status()).as("its node may come back").isNotZero();
-        Await.until("the node is declared lost", LIMIT, () -> shell.runLine("node remove " + lost.id + " --force --yes").status() == 0);
+        Await.until(
+                "the node is declared lost",
+                LIMIT,
+                () -> shell.runLine("node remove " + lost.id + " --force --yes").status() == 0);
         cluster.forget(lost);
-        Await.until(() -> "check advises: " + check(shell), LIMIT, () -> check(shell).contains("lost all its replicas"));
+        Await.until(() -> "check advises: " + check(shell), LIMIT, () -> check(shell)
+                .contains("lost all its replicas"));
         var advice = ADVICE.matcher(check(shell));
         assertThat(advice.find()).isTrue();
         stage.say("%s", succeeds(shell, advice.group(1) + " --yes-i-accept-loss"));
@@ -70,12 +76,14 @@ class LostCoordinatorIT {
         assertThat(table.execute("MGET", "a", "b").await().getElementsList())
                 .extracting(value -> value.getText().toStringUtf8())
                 .containsExactly("last", "last");
-        Await.until(() -> "the table is well: " + check(shell), LIMIT, () -> !check(shell).matches("(?s).*\\bt/\\d.*"));
+        Await.until(() -> "the table is well: " + check(shell), LIMIT, () -> !check(shell)
+                .matches("(?s).*\\bt/\\d.*"));
     }
 
     /** Moves the coordinator to a node without a partition of the table, and returns that node. */
     private static NodeProcess moveCoordinatorAside(Cluster cluster, AdminCommands commands, Shell shell) {
-        String holder = commands.describe(TABLE, PartitionId.COORDINATOR).getReplicas(0).getNode();
+        String holder =
+                commands.describe(TABLE, PartitionId.COORDINATOR).getReplicas(0).getNode();
         NodeProcess target = cluster.allBut(cluster.node(holder)).stream()
                 .filter(node -> node != cluster.orchestrator())
                 .findFirst()

@@ -248,6 +248,19 @@ class ForcedRecoveryTest {
     }
 
     @Test
+    void aGroupThatReplacesAnotherElectsAPrimaryAboveTheGivenTerm() {
+        var after = Term.firstOfRecoveryEpoch(2);
+        var group = Map.of(A, Bench.blank(A), B, Bench.blank(B), C, Bench.blank(C));
+        group.values().forEach(replica -> replica.tell(new Input.Bootstrap(Bench.ABC, after)));
+        group.get(A).tell(new Input.WakeUp());
+        Bench.talk(group, 100);
+        assertThat(group.values()).allSatisfy(replica -> {
+            assertThat(replica.state.log().lastTerm()).isEqualTo(after.next());
+            assertThat(replica.state.log().lastIndex()).isEqualTo(index(2));
+        });
+    }
+
+    @Test
     void droppedReplicasElectNoPrimaryInTheNewRecoveryEpoch() {
         giveAgain();
         assertThat(dropped.state.term()).isEqualTo(survivor.state.term());

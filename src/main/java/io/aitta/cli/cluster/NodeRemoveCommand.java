@@ -1,8 +1,8 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.common.PartitionId;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.JsonResponse;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
@@ -108,7 +108,9 @@ final class NodeRemoveCommand extends AdminCliCommand.ForNode {
                     .append(partitions.stream()
                             .limit(MAX_NAMED)
                             .map(partition -> partition.getTable() + "/" + partition.getPartition()
-                                    + (partition.getPartition() == PartitionId.COORDINATOR ? " (a coordinator, without keys)" : ""))
+                                    + (partition.getPartition() == PartitionId.COORDINATOR
+                                            ? " (a coordinator, without keys)"
+                                            : ""))
                             .collect(Collectors.joining(", ")));
             if (partitions.size() > MAX_NAMED) {
                 text.append(" and ").append(partitions.size() - MAX_NAMED).append(" more");

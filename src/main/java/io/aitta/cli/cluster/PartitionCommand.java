@@ -166,7 +166,10 @@ final class PartitionCommand extends CommandGroup {
             if (accepted) {
                 warnOfHalfTransactions();
             }
-            return printChange("partition " + name + " continues with the survivors", response);
+            return printChange(
+                    "partition " + name + " continues with the survivors"
+                            + (partition == PartitionId.COORDINATOR ? ", or empty if there were none" : ""),
+                    response);
         }
 
         private void warnOfHalfTransactions() {

@@ -1,12 +1,12 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.common.PartitionId;
 import io.aitta.cli.command.Clients;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.TextTable;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FailOverResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -107,9 +107,12 @@ final class RegionFailoverCommand extends AdminCliCommand {
                 .collect(Collectors.toSet());
         // A partition without a surviving replica has a lost node as a placeholder for its primary. Such nodes count as
         // up here, so the command does not wait for those partitions.
-        long waiting = TopologyReport.merged(topology.getPartitionsList(), TopologyReport.coordinators(topology.getTablesList())).stream()
-                .filter(partition -> !up.contains(TopologyReport.holders(partition, Role.ROLE_PRIMARY)))
-                .count();
+        long waiting =
+                TopologyReport.merged(
+                                topology.getPartitionsList(), TopologyReport.coordinators(topology.getTablesList()))
+                        .stream()
+                        .filter(partition -> !up.contains(TopologyReport.holders(partition, Role.ROLE_PRIMARY)))
+                        .count();
         boolean isNew = topology.getClusterId().equals(begun.getClusterId());
         if (isNew && waiting == 0) {
             return Status.done(topology);

@@ -493,7 +493,9 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         var term = replicaContext.placements().termOf(id);
         var bootstrapOrJoin = new EnterGroup(
                 initialVoters.isPresent()
-                        ? new Input.Bootstrap(initialVoters.get(), id.isCoordinator() ? term : Term.ZERO)
+                        ? new Input.Bootstrap(
+                                initialVoters.get(),
+                                id.isCoordinator() ? Term.firstOfRecoveryEpoch(term.recoveryEpoch()) : Term.ZERO)
                         : new Input.Join(term));
         context.getSelf().tell(bootstrapOrJoin);
         context.getLog()

@@ -104,7 +104,9 @@ public final class RejoinRules {
                     id,
                     "its former one had the only replica of " + names(lastCopies) + ". If that directory still exists,"
                             + " start the node with it. Otherwise "
-                            + (lastCopies.stream().allMatch(partition -> partition.id().isCoordinator())
+                            + (lastCopies.stream()
+                                            .allMatch(
+                                                    partition -> partition.id().isCoordinator())
                                     ? "replace the coordinator, which holds no keys (docs/RECOVERY.md)"
                                     : "drop the table, and restore it from a backup")));
         } else if (!held.isEmpty() && !blocked.isEmpty()) {

@@ -335,7 +335,7 @@ public final class BackupCreator {
                     }
                 }
                 if (aligned.size() == tables.size()) {
-                    return tables.stream().map(this::backupOf).toList();
+                    return tables.stream().map(table -> backupOf(table).withIndexes(source.indexesIfPossible(topology, table))).toList();
                 }
                 if (started.isEmpty()) {
                     copies.awaitTopology(progressNanos);

@@ -1,5 +1,7 @@
 package io.aitta.backup;
 
+import io.aitta.transfer.IndexDefinitions;
+import io.aitta.common.Feature;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.PartitionStream;
@@ -44,6 +46,16 @@ public interface BackupSource {
      */
     default List<Partition> partitionsWithLoad(Optional<String> table) {
         return List.of();
+    }
+
+    /** Reads the search indexes of a table with one partition: see {@link IndexDefinitions}. */
+    List<List<String>> indexes(Table table);
+
+    /** Like {@link #indexes}, for any table. It asks nothing if the table cannot have an index. */
+    default List<List<String>> indexesIfPossible(Topology topology, Table table) {
+        return table.getPartitions() == 1 && Feature.SEARCH.isEnabledAt(topology.getClusterVersion())
+                ? indexes(table)
+                : List.of();
     }
 
     /** Starts to read a partition of this table. */
@@ -91,6 +103,11 @@ public interface BackupSource {
                         .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
                         .listUsers(ListUsersRequest.newBuilder().setHashes(true).build());
                 return new ClusterData(users.getUsersList(), scripts);
+            }
+
+            @Override
+            public List<List<String>> indexes(Table table) {
+                return IndexDefinitions.read(client.table(table.getName()).withDeadline(deadline));
             }
 
             @Override

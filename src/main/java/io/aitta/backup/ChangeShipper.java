@@ -2,6 +2,7 @@ package io.aitta.backup;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.client.AittaException;
 import com.google.common.collect.Maps;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.ContinuousBackup.Tuning;
@@ -94,6 +95,7 @@ final class ChangeShipper implements AutoCloseable {
     private final BackupRepository repository;
     private final BackupLog log;
     private final BackupSource source;
+    private final LoggedIndexes indexes;
     private final Scope scope;
     private final Tuning tuning;
     private final Consumer<String> warnings;
@@ -148,6 +150,7 @@ final class ChangeShipper implements AutoCloseable {
         this.repository = repository;
         this.log = repository.log();
         this.source = source;
+        this.indexes = new LoggedIndexes(source);
         this.scope = scope;
         this.tuning = tuning;
         this.warnings = warnings;
@@ -405,6 +408,7 @@ final class ChangeShipper implements AutoCloseable {
         private final Map<Id, Long> nextCompleteUntil = new HashMap<>();
         private final Map<Id, Long> nextHeads = new HashMap<>();
         private final Map<String, Long> behind = new TreeMap<>();
+        private final Set<String> withUnreadIndexes = new HashSet<>();
         private final List<Changes> changes = new ArrayList<>();
         private boolean hasMore;
 
@@ -432,6 +436,8 @@ final class ChangeShipper implements AutoCloseable {
             var gaps = new ArrayList<>(found);
             attach().ifPresent(gaps::add);
             poll();
+            withUnreadIndexes.forEach(table -> behind.merge(table, beforeNow(shippedUntil(table)), Math::min));
+            indexes.retain(current.keySet());
             ClusterData offered = clusterData.get();
             if (!gaps.isEmpty() || step.isPresent() || offered != null || isWorthABatch()) {
                 if (!store(batch(gaps, offered))) {
@@ -471,13 +477,25 @@ final class ChangeShipper implements AutoCloseable {
             return true;
         }
 
+        /** A table that cannot be read keeps its logged indexes, and counts as behind. */
+        private List<List<String>> indexesOf(Table table, @Nullable LoggedTable known) {
+            try {
+                return indexes.of(topology, table, known);
+            } catch (AittaException unavailable) {
+                withUnreadIndexes.add(table.getName());
+                return known != null && known.definition().epoch() == table.getCreatedEpoch()
+                        ? known.definition().indexes()
+                        : List.of();
+            }
+        }
+
         private void findTables() {
             for (Table table : topology.getTablesList()) {
                 if (!BackupCreator.isOfUsers(table) || !scope.includes(table.getName())) {
                     continue;
                 }
-                var definition = TableBackup.of(table, List.of());
                 var known = chain.tables().get(table.getName());
+                var definition = TableBackup.of(table, List.of()).withIndexes(indexesOf(table, known));
                 current.put(table.getName(), table);
                 if (!attachesAll && known != null && known.definition().epoch() == table.getCreatedEpoch()) {
                     followed.put(table.getName(), new LoggedTable(definition, known.attachedIn(), known.positions()));

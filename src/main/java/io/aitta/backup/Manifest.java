@@ -141,9 +141,17 @@ public record Manifest(
             int replicas,
             Map<String, Integer> learners,
             TableOptions options,
-            List<PartitionFile> files) {
+            List<PartitionFile> files,
+            List<List<String>> indexes) {
         public TableBackup {
             files = List.copyOf(files);
+            // Release 0.2.0 has no search indexes.
+            indexes = indexes == null ? List.of() : List.copyOf(indexes);
+        }
+
+        /** @param commands the table's search indexes: see {@link io.aitta.transfer.IndexDefinitions} */
+        TableBackup withIndexes(List<List<String>> commands) {
+            return new TableBackup(name, epoch, sharded, replicas, learners, options, files, commands);
         }
 
         static TableBackup of(Table table, List<PartitionFile> files) {
@@ -154,7 +162,8 @@ public record Manifest(
                     table.getReplicas(),
                     new TreeMap<>(table.getLearnersMap()),
                     withDefaults(table.getOptions()),
-                    files);
+                    files,
+                    List.of());
         }
 
         /**
@@ -182,7 +191,7 @@ public record Manifest(
         /** Returns a copy without the table's value size limit. */
         public TableBackup withoutMaxValueBytes() {
             var unlimited = options.toBuilder().setMaxValueBytes(0).build();
-            return new TableBackup(name, epoch, sharded, replicas, learners, unlimited, files);
+            return new TableBackup(name, epoch, sharded, replicas, learners, unlimited, files, indexes);
         }
 
         public long bytes() {

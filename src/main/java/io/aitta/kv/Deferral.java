@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import io.aitta.proto.record.v1.Change;
+import java.util.List;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.Outcome;
 import java.util.function.BooleanSupplier;
@@ -31,6 +33,14 @@ public interface Deferral {
 
     /** Whether an operation that is not deferred has to wait for each row that is not in memory. */
     default boolean isDiskSlow() {
+        return false;
+    }
+
+    /**
+     * Whether an operation with these changes must be slowed down, because a search index of their keys lags. It is then
+     * deferred as if its rows were not in memory, so the writes of other connections proceed.
+     */
+    default boolean slowsDown(List<Change> changes) {
         return false;
     }
 

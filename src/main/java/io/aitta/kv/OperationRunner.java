@@ -69,7 +69,10 @@ final class OperationRunner {
 
     private Execution attemptWithoutWaiting(Operation operation) {
         try {
-            return deferral.withoutWaiting(() -> attempt(operation));
+            var execution = deferral.withoutWaiting(() -> attempt(operation));
+            return execution instanceof Execution.Ran && deferral.slowsDown(keys.writes().ownChanges())
+                    ? Delayed.COLD_ROWS
+                    : execution;
         } catch (RowReader.NotCached cold) {
             return Delayed.COLD_ROWS;
         }

@@ -60,7 +60,7 @@ public enum WriteDelay {
      */
     NO_WORK_MEMORY(Resumer.SWEEP),
 
-    /** The rows of the write, or of an earlier write of its connection, are not in memory: see {@link Deferral}. */
+    /** The rows of the write, or of an earlier write of its connection, are not in memory, or a search index of its keys lags: see {@link Deferral}. */
     COLD_ROWS(Resumer.NOTICE),
     /** The write, or an earlier write of its connection, needs a locked key: see {@link PartitionLocks}. */
     KEY_LOCKED(Resumer.NOTICE),

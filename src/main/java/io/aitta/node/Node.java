@@ -730,6 +730,7 @@ final class Node implements AutoCloseable {
         meters.ofReplicas(replicas);
         meters.ofLanes(replicas.resources().counters());
         meters.ofRetention(replicas);
+        new SearchMeters(metrics.registry(), replicas).register();
         meters.ofHeap(replicas.resources().heap());
         meters.ofTopology(view);
         meters.ofBackups(view, continuousBackupMillis::get, replicas.clock()::millis);

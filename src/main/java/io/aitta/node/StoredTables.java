@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import java.nio.charset.StandardCharsets;
+import io.aitta.kv.indexes.IndexCommands;
 import com.google.protobuf.ByteString;
 import io.aitta.api.watch.RowEvents;
 import io.aitta.common.PartitionId;
@@ -121,6 +123,18 @@ public final class StoredTables implements AutoCloseable {
     public Records read(Table table, ReadPartitionRequest request) {
         var id = new PartitionId(table.getName(), table.getCreatedEpoch(), request.getPartition());
         return new Records(id, request, reading(() -> store.replica(id).view()));
+    }
+
+    /** The commands that create the search indexes of a table with one partition. Each character is one byte. */
+    public List<List<String>> indexes(Table table) {
+        var id = new PartitionId(table.getName(), table.getCreatedEpoch(), 0);
+        return reading(() -> {
+            var commands = new ArrayList<List<String>>();
+            IndexCommands.forEachDefinition(store.replica(id).rows(), command -> commands.add(command.stream()
+                    .map(word -> word.toString(StandardCharsets.ISO_8859_1))
+                    .toList()));
+            return commands;
+        });
     }
 
     /** The records of a full backup of one partition. Not thread-safe. */

@@ -250,7 +250,8 @@ final class ReconcilerLoop {
         context.pipeToSelf(
                 usage(up, now)
                         .thenApplyAsync(
-                                usage -> decider.decide(shown, up, unhealthy, usage, known, now, wallMillis), executor),
+                                usage -> decider.decide(shown, up, unhealthy, usage, known, now, wallMillis), executor)
+                        .thenCompose(actions -> new SplitSeals(shared.meta.access()).apply(actions, shown)),
                 OrchestratorMessage.Reconciled::new);
     }
 

@@ -68,6 +68,11 @@ public abstract class BackupFixture extends SingleNodeFixture {
         /** How far the cluster's clock seems to be ahead of this machine's. */
         volatile Duration clockAhead = Duration.ZERO;
 
+        @Override
+        public List<List<String>> indexes(Table table) {
+            return node.indexes(table);
+        }
+
         /** The binlogs lose their changes, and keep those after the next read of rows. */
         void trimOnce() {
             hasTrimmedChanges = true;

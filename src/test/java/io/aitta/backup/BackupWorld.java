@@ -195,4 +195,9 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     public void close() {
         processes.forEach(ContinuousBackup::close);
     }
+
+    @Override
+    public List<List<String>> indexes(Table table) {
+        return List.of();
+    }
 }

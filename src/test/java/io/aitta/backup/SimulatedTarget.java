@@ -113,6 +113,11 @@ final class SimulatedTarget implements RestoreTarget {
     }
 
     @Override
+    public void createIndexes(String table, List<List<String>> commands) {
+        throw new AssertionError("the simulated tables have no indexes");
+    }
+
+    @Override
     public void setLearners(String table, String zone, int count) {}
 
     @Override

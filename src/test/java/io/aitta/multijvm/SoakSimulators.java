@@ -49,6 +49,7 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator(
                     "transfer.redis.ImportSimulationTest", "anImportEndsWithAnExactCopyIfItsOperatorFollowsTheAdvice"),
             new Simulator("storage.rocksdb.ApplyPropertyTest", "*"),
+            new Simulator("search.indexer.IndexerSimulationTest", "everySearchAgreesWithItsSnapshot"),
             new Simulator("kv.SemanticsPropertyTest", "*"),
             new Simulator("search.query.SearchModelTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));

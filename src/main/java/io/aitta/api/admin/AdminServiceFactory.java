@@ -69,7 +69,7 @@ public record AdminServiceFactory(
             Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover) {
         var commands = new AdminCommandSender(view, submit);
         var live = new LiveStateCollector(agents, health);
-        var tables = new TableService(commands, view, messages, live, limits);
+        var tables = new TableService(commands, view, messages, live, limits, partitions);
         var nodes = new NodeService(commands, view, messages, live);
         var users = new UserService(commands, view, health, access);
         var replicas = new ReplicaService(commands, view, messages, live, planned);

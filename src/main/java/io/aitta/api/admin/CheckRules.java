@@ -23,6 +23,7 @@ import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 import static java.util.Objects.requireNonNull;
 
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SEARCH;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
@@ -222,6 +223,7 @@ final class CheckRules {
         findings.addAll(new LockChecks(cluster.topology(), cluster.reports()).findings());
         cluster.topology().tables().forEach(this::splits);
         cluster.reports().nodes().forEach(this::expiry);
+        cluster.reports().nodes().forEach(this::indexes);
         cluster.reports().nodes().forEach(this::seeds);
         cluster.reports().nodes().forEach(this::retention);
         cluster.topology().lastBackup().ifPresent(this::backup);
@@ -669,6 +671,22 @@ final class CheckRules {
                         ": %,d MiB of about %,d MiB",
                         state.getReceivedBytes() / MIB,
                         state.getSnapshotBytes() / MIB);
+    }
+
+    private void indexes(NodeId node, NodeReport report) {
+        report.getIndexesMap().forEach((partition, indexes) -> {
+            var id = PartitionId.parse(partition);
+            boolean isPrimary = cluster.topology()
+                    .partition(id)
+                    .flatMap(PartitionInfo::primary)
+                    .filter(primary -> primary.node().equals(node))
+                    .isPresent();
+            IndexChecks.check(id.table(), node, isPrimary, indexes, (verdict, message) -> add(
+                            verdict, CHECK_KIND_SEARCH, message)
+                    .setNode(node.value())
+                    .setTable(id.table())
+                    .setPartition(id.partition()));
+        });
     }
 
     private void expiry(NodeId node, NodeReport report) {

@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
@@ -48,7 +49,8 @@ record TableService(
         TopologyView view,
         TopologySource messages,
         LiveStateCollector live,
-        LimitSettings limits) {
+        LimitSettings limits,
+        PartitionAccess access) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
         checkValueLimit(request.getOptions());
         return commands.send(request, call).thenApply(done -> {
@@ -70,6 +72,12 @@ record TableService(
     }
 
     CompletionStage<SplitTableResponse> splitTable(SplitTableRequest request, Call call) {
+        commands.check(request);
+        return SplitGuard.requireNoIndex(access, view.current(), request, call)
+                .thenCompose(none -> splitUnindexed(request, call));
+    }
+
+    private CompletionStage<SplitTableResponse> splitUnindexed(SplitTableRequest request, Call call) {
         var now = view.current();
         List<PartitionInfo> partitions = now.partitionsOf(request.getName());
         if (!request.getDryRun()) {

@@ -1,5 +1,6 @@
 package io.aitta.backup.restore;
 
+import io.aitta.proto.v1.Table;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupRepository;
@@ -418,8 +419,16 @@ public final class Restore {
         return new Plan(table, partitions, as, target.table(as).isPresent(), parts);
     }
 
-    /** Checks that no existing data would be lost. */
+    /** Checks that no existing data would be lost, and that the table can take the search indexes. */
     private void checkTarget(Plan plan) {
+        int partitions = target.table(plan.as())
+                .map(Table::getPartitions)
+                .orElse(plan.table().sharded() ? options.partitions().orElse(1) : 1);
+        if (partitions > 1 && !plan.table().indexes().isEmpty()) {
+            throw new BackupException("the table '" + plan.table().name() + "' has search indexes, which need one"
+                    + " partition, but '" + plan.as() + "' would have " + partitions
+                    + "; restore it to a new table with --as, and without --partitions");
+        }
         if (!options.overwrite() && hasData(plan)) {
             throw new BackupException("the table '" + plan.as()
                     + "' has data; --overwrite removes it first, --as restores to another table, and --resume"
@@ -525,6 +534,10 @@ public final class Restore {
                     target.flush(plan.as());
                 }
                 progress.begin(plan.as(), totals);
+            }
+            // The indexes come before the keys, because a table without an index might split while it is filled.
+            if (!plan.table().indexes().isEmpty()) {
+                target.createIndexes(plan.as(), plan.table().indexes());
             }
             var window = newWindow();
             var sink =

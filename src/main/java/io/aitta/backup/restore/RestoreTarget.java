@@ -1,5 +1,6 @@
 package io.aitta.backup.restore;
 
+import io.aitta.transfer.IndexDefinitions;
 import com.google.protobuf.ByteString;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.client.AittaClient;
@@ -84,6 +85,9 @@ public interface RestoreTarget {
      * @param expiresAtMillis in Unix milliseconds; empty if the key never expires
      */
     CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis);
+
+    /** Creates a table's search indexes, or replaces those of the same names: see {@link IndexDefinitions}. */
+    void createIndexes(String table, List<List<String>> commands);
 
     void setLearners(String table, String zone, int count);
 
@@ -239,6 +243,11 @@ public interface RestoreTarget {
             return expiresAtMillis.isPresent()
                     ? writer.writeExpiringAt(row, expiresAtMillis.getAsLong())
                     : writer.write(row);
+        }
+
+        @Override
+        public void createIndexes(String table, List<List<String>> commands) {
+            IndexDefinitions.write(client.table(table).withDeadline(LONG), commands);
         }
 
         @Override

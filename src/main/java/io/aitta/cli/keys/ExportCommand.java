@@ -1,5 +1,8 @@
 package io.aitta.cli.keys;
 
+import io.aitta.common.Feature;
+import io.aitta.transfer.redis.RedisIndexes;
+import io.aitta.transfer.IndexDefinitions;
 import com.google.protobuf.ByteString;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupSource;
@@ -136,6 +139,14 @@ final class ExportCommand extends CliCommand {
         }
     }
 
+    /** The commands that create the table's search indexes. */
+    private List<List<String>> indexes() {
+        var topology = TransferMixin.topologyOf(this);
+        boolean mayHaveAny = Feature.SEARCH.isEnabledAt(topology.getClusterVersion()) && topology.getTablesList().stream()
+                .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
+        return mayHaveAny ? IndexDefinitions.read(table()) : List.of();
+    }
+
     private @Nullable ExportFile open(RowFormat format, boolean resume) throws IOException {
         if (transfer.isPipe()) {
             return ExportFile.to(io().out(), format);
@@ -254,6 +265,10 @@ final class ExportCommand extends CliCommand {
             }
             progress.finish(pump.totals().rows(), file.bytes());
             report(new Result(pump.totals().rows(), file.bytes(), complete));
+            if (complete && !reads.isEventual() && !indexes().isEmpty()) {
+                warn("a file has only keys, and not the table's search indexes. FT._DEFINITIONS lists the commands that"
+                        + " create them, and 'aitta backup' includes them");
+            }
             return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         } catch (PartitionRows.Failure e) {
             throw CommandException.rejected(e.getMessage() + (transfer.isPipe() ? "" : ", and continue with --resume"));
@@ -309,7 +324,11 @@ final class ExportCommand extends CliCommand {
             var exporter =
                     new RedisExporter(client(), settings().table(), settings().timeout(), address, this);
             try (var interrupts = InterruptHandler.onCtrlC(exporter::stop)) {
-                return report(exporter.run(mode, transfer.resume(), check), mode);
+                var end = exporter.run(mode, transfer.resume(), check);
+                if (end.complete()) {
+                    RedisIndexes.create(address, indexes());
+                }
+                return report(end, mode);
             } catch (TransferFailure e) {
                 throw CommandException.rejected(e.getMessage());
             } catch (IOException e) {

@@ -5,6 +5,8 @@ import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
+import java.util.function.Consumer;
+import io.aitta.kv.rows.RowReader;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -35,7 +37,7 @@ public final class IndexCommands {
 
     public static final String ONE_PARTITION =
             "ERR search indexes need a table with one partition, and this table is split or about to be;"
-                    + " create another with 'aitta table create NAME --single-partition'";
+                    + " create another with 'aitta table create NAME --manual-splits'";
 
     /** Each replica keeps all names and definitions on its heap. */
     private static final int MAX_NAME_BYTES = 1 << 10;
@@ -208,14 +210,16 @@ public final class IndexCommands {
     private static Action definitions(Invocation call) {
         return keys -> {
             var commands = Replies.array();
-            for (var kind : Kind.values()) {
-                IndexRows.forEach(
-                        keys.rows(),
-                        kind,
-                        (name, row) -> commands.addElements(call.holdReply(Replies.bulks(command(kind, name, row)))));
-            }
+            forEachDefinition(keys.rows(), command -> commands.addElements(call.holdReply(Replies.bulks(command))));
             return commands.build();
         };
+    }
+
+    /** Visits the commands of FT._DEFINITIONS. */
+    public static void forEachDefinition(RowReader rows, Consumer<List<ByteString>> visitor) {
+        for (var kind : Kind.values()) {
+            IndexRows.forEach(rows, kind, (name, row) -> visitor.accept(command(kind, name, row)));
+        }
     }
 
     private static List<ByteString> command(Kind kind, ByteString name, StoredIndex row) {

@@ -282,6 +282,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setCorrupt(replicas.resources().corruption().isFound());
         report.putAllExpiryLagMillis(largest(ReplicaGauges::expiryLagMillis))
                 .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));
+        putIndexes(report);
         putReplicas(report, query);
         if (query.getUsage()) {
             report.setUsage(usage.usage());
@@ -328,6 +329,16 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setReserveBytes(disk.reserveBytes())
                 .setFull(disk.isFull()));
         return vitals;
+    }
+
+    /** If there are too many reports, those of healthy replicas are left out. */
+    private void putIndexes(NodeReport.Builder report) {
+        replicas.all().stream()
+                .flatMap(replica -> replica.indexes().map(indexes -> Map.entry(replica.id(), indexes)).stream())
+                .sorted(Comparator.comparing(
+                        entry -> entry.getValue().getReady() && entry.getValue().getIncomplete() == 0))
+                .limit(MAX_PER_MESSAGE)
+                .forEach(entry -> report.putIndexes(entry.getKey().toString(), entry.getValue()));
     }
 
     /** The largest values above 0 of one gauge of the replicas, by partition. */

@@ -2,6 +2,7 @@ package io.aitta.partition.agent;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.topology.reconciler.IndexReadiness;
 import com.google.common.collect.Maps;
 import com.sun.management.OperatingSystemMXBean;
 import io.aitta.common.NodeId;
@@ -81,6 +82,7 @@ public final class UsageMeter {
                             owned.put(replica, SlotRanges.of(replica.store().applyState())));
             sizes = node.store().replicaBytes();
             report.putAllPrimaries(primaries(owned, sizes));
+            sizes = withIndexes(sizes, report);
         } catch (StoreException failure) {
             LOG.warn("The sizes of the replicas are not known: {}", failure.getMessage());
         }
@@ -102,6 +104,18 @@ public final class UsageMeter {
                 .setStoredBytes(stored)
                 .setIdleCore(idleCores >= 1 && replicaThreads - busyThreads >= FREE_THREAD)
                 .build();
+    }
+
+    /** Reports the readiness of search indexes, and adds their files to the sizes: a moved replica builds them again. */
+    private Map<PartitionId, Long> withIndexes(Map<PartitionId, Long> rowBytes, UsageReport.Builder report) {
+        var sizes = new HashMap<>(rowBytes);
+        for (var replica : node.replicas().all()) {
+            replica.indexes().ifPresent(indexes -> {
+                sizes.merge(replica.id(), indexes.getDiskBytes(), Long::sum);
+                report.putIndexesUnreadyMillis(replica.id().toString(), indexes.getUnreadyMillis());
+            });
+        }
+        return sizes;
     }
 
     private Map<String, PrimaryUsage> primaries(Map<LocalReplica, SlotRange> owned, Map<PartitionId, Long> sizes) {
@@ -147,6 +161,7 @@ public final class UsageMeter {
         var withIdleCore = new HashSet<NodeId>();
         var requests = new HashMap<String, Long>();
         var straddling = new HashMap<PartitionId, Long>();
+        var unready = new HashMap<PartitionId, Map<NodeId, Long>>();
         Maps.filterValues(reports, NodeReport::hasUsage).forEach((node, report) -> {
             UsageReport usage = report.getUsage();
             available.put(node, DiskCapacity.available(usage.getBytesAboveReserve(), usage.getStoredBytes()));
@@ -158,13 +173,16 @@ public final class UsageMeter {
             usage.getTableRequestsMap().forEach((table, count) -> requests.merge(table, count, Long::sum));
             usage.getStraddlingRequestsMap()
                     .forEach((id, count) -> straddling.merge(PartitionId.parse(id), count, Long::sum));
+            usage.getIndexesUnreadyMillisMap().forEach((id, millis) -> unready.computeIfAbsent(
+                            PartitionId.parse(id), first -> new HashMap<>())
+                    .put(node, millis));
             if (usage.getIdleCore()) {
                 withIdleCore.add(node);
             }
         });
         var shares = Maps.transformEntries(
                 straddling, (id, count) -> (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L)));
-        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore, shares);
+        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready));
     }
 
     private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.proto.record.v1.Change;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
@@ -94,6 +95,14 @@ final class ColdWrites implements Deferral {
     }
 
     @Override
+    public boolean slowsDown(List<Change> changes) {
+        var indexer = local.indexer();
+        return indexer != null
+                && indexer.isLagging()
+                && changes.stream().anyMatch(change -> !change.getKey().isEmpty() && indexer.isLagging(change.getKey()));
+    }
+
+    @Override
     public <T> T withoutWaiting(Supplier<T> evaluation) {
         return coldReads().withoutWaiting(evaluation);
     }
@@ -183,9 +192,19 @@ final class ColdWrites implements Deferral {
             local.loadRows(List.copyOf(added), priorityOf(added.get(0).operation), time, () -> {
                 added.forEach(Requested::onFinished);
                 if (loads.computeIfPresent(connection, (same, current) -> unlessFinished(current)) == null) {
-                    lane.tell(new Replica.Loaded(local.id(), connection.number()));
+                    afterIndexerLag(() -> lane.tell(new Replica.Loaded(local.id(), connection.number())));
                 }
             });
+        }
+    }
+
+    /** On a slow disk, this also delays the writes that were deferred only for their rows, by up to a second. */
+    private void afterIndexerLag(Runnable notice) {
+        var indexer = local.indexer();
+        if (indexer != null && indexer.isLagging()) {
+            indexer.whenCaughtUp(notice);
+        } else {
+            notice.run();
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
@@ -327,6 +328,11 @@ public final class LocalReplica implements SnapshotSource {
     /** Null unless the partition has search indexes. */
     public @Nullable IndexFollower indexer() {
         return indexer;
+    }
+
+    /** The state of the search indexes; empty if there are none, or their indexer has not started. */
+    public Optional<IndexesReport> indexes() {
+        return Optional.ofNullable(indexer).map(IndexFollower::report);
     }
 
     public void setIndexer(@Nullable IndexFollower follower) {

@@ -22,7 +22,8 @@ public record ClusterUsage(
         DiskCapacity disks,
         Map<PartitionId, PartitionUsage> partitions,
         Set<NodeId> withIdleCore,
-        Map<PartitionId, Double> straddling) {
+        Map<PartitionId, Double> straddling,
+        IndexReadiness indexes) {
     public static final ClusterUsage UNKNOWN = new ClusterUsage(DiskCapacity.UNLIMITED, Map.of(), Set.of());
 
     public ClusterUsage {
@@ -44,6 +45,11 @@ public record ClusterUsage(
         return Math.min(1, ofTable * KeyHash.BUCKETS / Halving.buckets(partition.slots()));
     }
 
+    /** For a cluster without search indexes. */
+    public ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore, Map<PartitionId, Double> straddling) {
+        this(disks, partitions, withIdleCore, straddling, IndexReadiness.NONE);
+    }
+
     /** The size and load of a partition; empty if it has not been measured since its last split. */
     public Optional<PartitionUsage> of(PartitionInfo partition) {
         return Optional.ofNullable(partitions.get(partition.id()))
@@ -51,6 +57,6 @@ public record ClusterUsage(
     }
 
     public ClusterUsage withDisks(DiskCapacity others) {
-        return new ClusterUsage(others, partitions, withIdleCore, straddling);
+        return new ClusterUsage(others, partitions, withIdleCore, straddling, indexes);
     }
 }

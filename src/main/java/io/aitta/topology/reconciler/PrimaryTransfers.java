@@ -28,6 +28,8 @@ final class PrimaryTransfers {
     /** An attempt that has not succeeded after this time counts as failed. */
     static final long ATTEMPT_TIMEOUT_NANOS = 10_000_000_000L;
 
+    private static final long INDEX_POLL_NANOS = 2_000_000_000L;
+
     private static final Backoff BACKOFF_NANOS = new Backoff(5_000_000_000L, 320_000_000_000L);
 
     /** @param isUrgent whether the current primary's node is being drained */
@@ -144,15 +146,22 @@ final class PrimaryTransfers {
     private Optional<Wanted> target(
             PartitionInfo partition, NodeId primary, @Nullable Move move, ReconcileContext now) {
         boolean isUrgent = isLeaving(now.topology(), primary);
-        if (move != null && !isUrgent || primary.equals(now.topology().preferredPrimaryOf(partition)) && !isUrgent) {
+        var indexes = now.indexes();
+        if (indexes.hasIndexes(partition.id())) {
+            // No event announces that the indexes of a replica have become ready, or unready.
+            nextAt = Math.min(nextAt, now.nowNanos() + INDEX_POLL_NANOS);
+        }
+        boolean isPreferred = primary.equals(now.topology().preferredPrimaryOf(partition));
+        if (!isUrgent && (move != null || isPreferred && !indexes.isOverdue(partition.id(), primary))) {
             return Optional.empty();
         }
-        Optional<NodeId> best = best(partition, move, now);
+        Optional<NodeId> best = best(partition, move, now)
+                .filter(node -> isUrgent || indexes.isReady(partition.id(), node));
         if (best.isEmpty() || best.get().equals(primary)) {
             return Optional.empty();
         }
         long left = settings.returnAfterNanos() - now.times().healthyFor(best.get());
-        if (!isUrgent && left > 0) {
+        if (!isUrgent && left > 0 && !indexes.isOverdue(partition.id(), primary)) {
             nextAt = Math.min(nextAt, now.nowNanos() + left);
             return Optional.empty();
         }
@@ -161,14 +170,16 @@ final class PrimaryTransfers {
 
     /**
      * The voter that should be primary: the first in the order of preference that is healthy, is not on a draining
-     * node, and is not being moved away. Voters in the table's primary zones and voter zones come first.
+     * node, and is not being moved away. Voters whose search indexes are ready come first, and then those in the
+     * table's primary zones and voter zones.
      */
     private static Optional<NodeId> best(PartitionInfo partition, @Nullable Move move, ReconcileContext now) {
         return partition.voters().stream()
                 .filter(now.times()::isHealthy)
                 .filter(node -> !isLeaving(now.topology(), node))
                 .filter(node -> move == null || !move.from().equals(Optional.of(node)))
-                .sorted(Comparator.comparingInt(now.topology().electionRank(partition)))
+                .sorted(Comparator.comparing((NodeId node) -> !now.indexes().isReady(partition.id(), node))
+                        .thenComparingInt(now.topology().electionRank(partition)))
                 .findFirst();
     }
 

@@ -16,6 +16,7 @@ record ReconcileContext(
         Topology topology,
         NodeUptimes times,
         DiskCapacity capacity,
+        IndexReadiness indexes,
         Map<PartitionId, PartitionReport> reports,
         PendingCommands commands,
         long nowNanos) {

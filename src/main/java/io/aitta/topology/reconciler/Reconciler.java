@@ -144,7 +144,7 @@ public final class Reconciler {
             long nowNanos,
             long wallMillis) {
         returnedNodes.addAll(times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos()));
-        var now = new ReconcileContext(topology, times, usage.disks(), reports, commands, nowNanos);
+        var now = new ReconcileContext(topology, times, usage.disks(), usage.indexes(), reports, commands, nowNanos);
         backlog.refresh(now);
         driver.decide(now);
         transfers.decide(now);
@@ -204,6 +204,7 @@ public final class Reconciler {
                 .filter(times::isMajorityUp)
                 .count();
         return policy.wanted(topology, usage, now.nowNanos()).stream()
+                .filter(split -> !usage.indexes().hasIndexes(split.partition()))
                 .filter(split -> audit.hasPassed(split.partition()))
                 .filter(split -> topology.partition(split.partition())
                         .filter(times::isMajorityUp)

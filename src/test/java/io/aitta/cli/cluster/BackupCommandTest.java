@@ -3,6 +3,7 @@ package io.aitta.cli.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.List;
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.backup.BackupCreator;
@@ -154,6 +155,11 @@ class BackupCommandTest extends SingleNodeFixture {
 
     /** Reports more replicas and zones than the one node can restore. */
     private record WithThreeReplicas(BackupSource real) implements BackupSource {
+        @Override
+        public List<List<String>> indexes(Table table) {
+            return real.indexes(table);
+        }
+
         @Override
         public Topology topology() {
             var topology = real.topology().toBuilder();

@@ -2,6 +2,10 @@ package io.aitta.search.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.Await;
 import io.aitta.api.redis.RedisNodeFixture;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -169,5 +173,76 @@ class IndexCommandsTest extends RedisNodeFixture {
     @Test
     void moduleListNamesSearchAndJson() {
         assertThat(call("MODULE LIST").toString()).contains("name, search, ver, 21000", "name, ReJSON");
+    }
+
+    @Test
+    void aSearchSeesEveryEarlierWriteOfItsPipeline() {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        for (int i = 1; i <= 20; i++) {
+            client.send("HSET", "k" + i, "n", "" + i);
+            client.send("FT.SEARCH", "i", "@n:[0 +inf]", "LIMIT", "0", "0");
+        }
+        for (int i = 1; i <= 20; i++) {
+            expect(client, "1", "[" + i + "]");
+        }
+    }
+
+    @Test
+    void anExpiredHashFieldNoLongerMatches() throws InterruptedException {
+        call("FT.CREATE i SCHEMA t TAG u TAG");
+        call("HSET k t x u y");
+        assertThat(call("FT.SEARCH i @t:{x} NOCONTENT").toString()).isEqualTo("[1, k]");
+        call("HPEXPIRE k 30 FIELDS 1 t");
+        call("FT.SEARCH i *");
+        Thread.sleep(31);
+        assertThat(call("FT.SEARCH i @t:{x}").toString()).isEqualTo("[0]");
+        assertThat(call("FT.SEARCH i @u:{y}").toString()).isEqualTo("[1, k, [u, y]]");
+    }
+
+    @Test
+    void aJsonIndexTakesArraysAndSkipsNulls() {
+        call("FT.CREATE i ON JSON SCHEMA $.tags AS tags TAG $..n AS n NUMERIC $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 2"
+                + " DISTANCE_METRIC L2");
+        call("JSON.SET a $ {\"tags\":[\"x\",true,null],\"n\":1,\"o\":{\"n\":[7,8]},\"v\":[1,2]}");
+        call("JSON.SET b $ {\"tags\":null}");
+        call("JSON.SET c $ {\"n\":\"1\"}");
+        assertThat(client.call("FT.SEARCH", "i", "@tags:{true} @n:[8 8]", "NOCONTENT").toString())
+                .isEqualTo("[1, a]");
+        assertThat(info("i", "num_docs")).isEqualTo(2L);
+        assertThat(info("i", "invalid_keys")).isEqualTo(List.of("c"));
+        assertThat(client.call("FT.SEARCH", "i", "*=>[KNN 1 @v $q]", "PARAMS", "2", "q", "\0".repeat(8), "NOCONTENT", "DIALECT", "2")
+                        .toString())
+                .isEqualTo("[1, a]");
+    }
+
+    @Test
+    void aCursorContinuesAnAggregation() {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        call("HSET a n 1");
+        call("HSET b n 2");
+        var first = (List<?>) call("FT.AGGREGATE i * LOAD 1 @n SORTBY 2 @n ASC WITHCURSOR COUNT 1");
+        assertThat(call("FT.CURSOR READ i " + first.get(1)).toString()).contains("[n, 2]");
+    }
+
+    @Test
+    void aTableWithAnIndexIsNotSplitAndASplitTableTakesNoIndex() {
+        var split = SplitTableRequest.newBuilder().setName(table).setPartitions(2).build();
+        call("FT.CREATE i SCHEMA t TAG");
+        assertThatThrownBy(() -> aitta.client().admin().splitTable(split)).hasMessageContaining("has search indexes");
+        call("FT.DROPINDEX i");
+        aitta.client().admin().splitTable(split);
+        Await.until("the table is split", () -> aitta.client()
+                .admin()
+                .listTables(ListTablesRequest.getDefaultInstance())
+                .getTablesList()
+                .stream()
+                .anyMatch(found -> found.getName().equals(table) && found.getPartitions() == 2));
+        assertThat(call("FT.CREATE i SCHEMA t TAG").toString()).contains("need a table with one partition");
+        assertThatThrownBy(() -> aitta.client()
+                        .table(table)
+                        .execute("FT.CREATE", "i", "SCHEMA", "t", "TAG")
+                        .await())
+                .hasMessageContaining("need a table with one partition");
+        assertThat(call("FT._LIST")).isEqualTo(List.of());
     }
 }

@@ -53,6 +53,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ReconcilerTest {
+    private IndexReadiness indexes = IndexReadiness.NONE;
     private static final long S = 1_000_000_000L;
     private static final Reconciler.Settings SETTINGS =
             new Reconciler.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, true, SplitSettings.MANUAL);
@@ -398,6 +399,27 @@ class ReconcilerTest {
     }
 
     @Test
+    void aPreferredPrimaryRegainsItsPartitionOnlyWhenItsSearchIndexesAreReady() {
+        led("n2", 0);
+        now += 60 * S;
+        indexes = new IndexReadiness(Map.of(id(0), Map.of(node("n1"), 1L, node("n2"), 0L, node("n3"), 1L)));
+        decide();
+        now += 60 * S;
+        assertThat(decide().commands()).isEmpty();
+        indexes = new IndexReadiness(Map.of(id(0), Map.of(node("n1"), 0L, node("n2"), 0L)));
+        assertThat(decide().commands()).containsExactly(transfer(0, "n2", "n1"));
+    }
+
+    @Test
+    void aPrimaryWhoseSearchIndexesStayUnreadyYieldsToAReadyReplica() {
+        led("n1", 0);
+        indexes = new IndexReadiness(Map.of(id(0), Map.of(node("n1"), 500L, node("n2"), 500L, node("n3"), 0L)));
+        assertThat(decide().commands()).isEmpty();
+        indexes = new IndexReadiness(Map.of(id(0), Map.of(node("n1"), 5000L, node("n2"), 5000L, node("n3"), 0L)));
+        assertThat(decide().commands()).containsExactly(transfer(0, "n1", "n3"));
+    }
+
+    @Test
     void theNextTransferDoesNotWaitForTheEpochThatShowsTheLastOne() {
         reconciler =
                 reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true, SplitSettings.MANUAL));
@@ -644,7 +666,7 @@ class ReconcilerTest {
                 partition.withSlots(SlotRange.evenPart(partition.id().partition(), partitions.size())));
         var table = new TableInfo("t", new Epoch(1), partitions.size(), 3).withBalanceDue(balanceDue);
         var topology = new Topology(new Epoch(epoch), "c", nodes.values(), Map.of(table, partitions), moves, List.of());
-        return reconciler.decide(topology, up, unhealthy, ClusterUsage.UNKNOWN.withDisks(capacity), reports, now, 42);
+        return reconciler.decide(topology, up, unhealthy, new ClusterUsage(capacity, Map.of(), Set.of(), Map.of(), indexes), reports, now, 42);
     }
 
     private void plan(PlannedMove... planned) {

@@ -1,0 +1,60 @@
+package io.aitta.api.admin;
+
+import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
+import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
+
+import io.aitta.common.NodeId;
+import io.aitta.proto.record.v1.IndexesReport;
+import io.aitta.proto.v1.CheckVerdict;
+import java.util.Locale;
+import java.util.function.BiConsumer;
+
+/** The rules of {@code aitta check} for the search indexes of one replica. */
+final class IndexChecks {
+
+    private IndexChecks() {}
+
+    /** @param isPrimary all replicas fail to index the same keys, so only the primary's failures are reported */
+    static void check(
+            String table,
+            NodeId node,
+            boolean isPrimary,
+            IndexesReport report,
+            BiConsumer<CheckVerdict, String> findings) {
+        String subject = "the search indexes of table '" + table + "' on node " + node;
+        if (!report.getError().isEmpty()) {
+            findings.accept(
+                    CHECK_VERDICT_DEGRADED,
+                    subject + " have failed, and are retried: " + report.getError() + ". Check the node's disk and log");
+        } else if (report.getBuilding() > 0) {
+            findings.accept(
+                    CHECK_VERDICT_HEALTHY,
+                    String.format(
+                            Locale.ROOT,
+                            "%s are not ready: %d of %d are being built or verified, and '%s' is %d %% done%s",
+                            subject,
+                            report.getBuilding(),
+                            report.getIndexes(),
+                            report.getSlowestBuild(),
+                            (int) (100 * report.getProgress()),
+                            isPrimary ? ". Searches in them wait, or fail with TRYAGAIN" : ""));
+        } else if (report.getLagging()) {
+            findings.accept(
+                    CHECK_VERDICT_HEALTHY,
+                    String.format(
+                            Locale.ROOT,
+                            "%s lag by %,d keys and %,d log entries%s. Index fewer fields, or add CPU",
+                            subject,
+                            report.getPendingKeys(),
+                            report.getLagEntries(),
+                            isPrimary ? ", so writes to their keys are slowed down" : ""));
+        }
+        if (isPrimary && report.getIncomplete() > 0) {
+            findings.accept(
+                    CHECK_VERDICT_HEALTHY,
+                    "in table '" + table + "', " + report.getIncomplete() + " of " + report.getIndexes()
+                            + " search indexes lack keys whose values do not fit the schema. 'FT.INFO "
+                            + report.getIncompleteIndex() + "' names such keys; correct or delete them");
+        }
+    }
+}

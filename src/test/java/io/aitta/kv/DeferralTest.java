@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.record.v1.Change;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.SessionStamp;
@@ -56,6 +57,42 @@ class DeferralTest implements Deferral {
                     .containsExactly(true, true, false);
             assertThat(store.list("list")).containsExactly("passing");
         }
+    }
+
+    @Test
+    void aLaggingIndexDefersOnlyTheWritesToItsKeys() {
+        var lagging = store.evaluator()
+                .deferring(new Deferral() {
+                    @Override
+                    public boolean slowsDown(List<Change> changes) {
+                        return changes.stream().anyMatch(change -> change.getKey().toStringUtf8().equals("indexed"));
+                    }
+
+                    @Override
+                    public <T> T withoutWaiting(Supplier<T> evaluation) {
+                        return evaluation.get();
+                    }
+
+                    @Override
+                    public BooleanSupplier loadInBackground(byte[] operation) {
+                        return () -> true;
+                    }
+                })
+                .build();
+        var stamp = SessionStamp.newBuilder()
+                .setClientId(ByteString.copyFromUtf8("lane"))
+                .setSequence(1)
+                .build();
+        var pushes = List.of(
+                Commands.write("rpush", "indexed", "slowed"),
+                Commands.write("rpush", "other", "passing"),
+                Commands.write("rpush", "indexed", "waited long enough"));
+        var tags = List.of(Deferral.tag(1, true), Deferral.tag(2, true), Deferral.tag(3, false));
+        var request = new Evaluator.Request(stamp, pushes, tags);
+        var result = lagging.evaluate(List.of(request), 1, Long.MAX_VALUE, Integer.MAX_VALUE);
+        store.apply(result.entry());
+        assertThat(result.outcomes()).map(Deferral::isDeferred).containsExactly(true, false, false);
+        assertThat(store.list("indexed")).containsExactly("waited long enough");
     }
 
     @Test

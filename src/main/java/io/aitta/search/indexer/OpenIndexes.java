@@ -32,7 +32,11 @@ final class OpenIndexes<D extends Documents> {
         }
         // The index in use stays open even if other replicas have filled the pool: they give way in their next step.
         while (charge.pool().isFull() && uses.size() > 1) {
-            close(uses.keySet().iterator().next());
+            // Closing aborts a merge, and waits for its thread.
+            var others = uses.keySet().stream().filter(other -> other != index);
+            close(others.filter(other -> !other.documents().isMerging())
+                    .findFirst()
+                    .orElse(uses.keySet().iterator().next()));
         }
     }
 

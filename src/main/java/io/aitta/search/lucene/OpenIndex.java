@@ -1,5 +1,8 @@
 package io.aitta.search.lucene;
 
+import org.apache.lucene.index.LogDocMergePolicy;
+import io.aitta.kv.indexes.VectorOptions;
+import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.indexes.Schema;
 import java.io.Closeable;
 import java.io.IOException;
@@ -24,6 +27,9 @@ final class OpenIndex implements Closeable {
 
     /** An estimate of the heap of a writer with its readers, besides what Lucene reports. */
     private static final int BASE_BYTES = 256 << 10;
+
+    /** The heap that the graph of one merge may take, in write buffers: 64 MiB in a heap of 1 GiB. */
+    private static final int GRAPH_BUFFERS = 4;
 
     private static final double MIB = 1 << 20;
 
@@ -59,12 +65,29 @@ final class OpenIndex implements Closeable {
                 .setMergeScheduler(merges)
                 .setMaxFullFlushMergeWaitMillis(0)
                 .setCommitOnClose(false);
+        limitGraphs(config, schema, bufferBytes);
         try {
             writer = new IndexWriter(directory, config);
         } catch (IOException | RuntimeException failure) {
             IOUtils.closeWhileHandlingException(directory);
             throw failure;
         }
+    }
+
+    /** A merge builds the HNSW graph of its segment on the heap, so the heap limits the documents of such a segment. */
+    private static void limitGraphs(IndexWriterConfig config, Schema schema, long bufferBytes) {
+        schema.fields().stream()
+                .filter(field -> field.type() == SchemaField.Type.VECTOR)
+                .map(SchemaField::vector)
+                .filter(vector -> vector.algorithm() == VectorOptions.Algorithm.HNSW)
+                // The lowest layer has up to 2 M neighbors for each vector, each with an id and a score.
+                .mapToInt(vector -> 100 + 16 * vector.maxConnections())
+                .max()
+                .ifPresent(nodeBytes -> {
+                    var policy = new LogDocMergePolicy();
+                    policy.setMaxMergeDocs((int) (GRAPH_BUFFERS * bufferBytes / nodeBytes));
+                    config.setMergePolicy(policy);
+                });
     }
 
     /** The reader as of the last {@link #refresh}. */

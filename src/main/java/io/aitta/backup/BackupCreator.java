@@ -335,7 +335,9 @@ public final class BackupCreator {
                     }
                 }
                 if (aligned.size() == tables.size()) {
-                    return tables.stream().map(table -> backupOf(table).withIndexes(source.indexesIfPossible(topology, table))).toList();
+                    return tables.stream()
+                            .map(table -> backupOf(table).withIndexes(source.indexesIfPossible(topology, table)))
+                            .toList();
                 }
                 if (started.isEmpty()) {
                     copies.awaitTopology(progressNanos);

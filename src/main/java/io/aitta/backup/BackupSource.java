@@ -1,10 +1,9 @@
 package io.aitta.backup;
 
-import io.aitta.transfer.IndexDefinitions;
-import io.aitta.common.Feature;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.PartitionStream;
+import io.aitta.common.Feature;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -16,6 +15,7 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.IndexDefinitions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -2,7 +2,6 @@ package io.aitta.backup;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.client.AittaException;
 import com.google.common.collect.Maps;
 import io.aitta.backup.BackupException.Corrupt;
 import io.aitta.backup.ContinuousBackup.Tuning;
@@ -16,6 +15,7 @@ import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.PartitionPoller.Changes;
 import io.aitta.backup.PartitionPoller.Id;
 import io.aitta.backup.PartitionPoller.Request;
+import io.aitta.client.AittaException;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.BinlogCursor.Position;

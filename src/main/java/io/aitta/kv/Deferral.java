@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
-import io.aitta.proto.record.v1.Change;
-import java.util.List;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 

@@ -70,7 +70,8 @@ final class OperationRunner {
     private Execution attemptWithoutWaiting(Operation operation) {
         try {
             var execution = deferral.withoutWaiting(() -> attempt(operation));
-            return execution instanceof Execution.Ran && deferral.slowsDown(keys.writes().ownChanges())
+            return execution instanceof Execution.Ran
+                            && deferral.slowsDown(keys.writes().ownChanges())
                     ? Delayed.COLD_ROWS
                     : execution;
         } catch (RowReader.NotCached cold) {

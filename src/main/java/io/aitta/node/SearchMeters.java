@@ -17,7 +17,10 @@ record SearchMeters(MeterRegistry registry, LocalReplicas replicas) {
         sum("indexes.open", "Search indexes that take memory", IndexesReport::getOpen);
         sum("indexes.building", "Search indexes that are being built or verified", IndexesReport::getBuilding);
         sum("indexes.incomplete", "Search indexes that lack keys with invalid values", IndexesReport::getIncomplete);
-        sum("indexers.failed", "Replicas whose indexer has failed", report -> report.getError().isEmpty() ? 0 : 1);
+        sum(
+                "indexers.failed",
+                "Replicas whose indexer has failed",
+                report -> report.getError().isEmpty() ? 0 : 1);
         sum("indexers.lagging", "Replicas whose indexer lags behind the writes", report -> report.getLagging() ? 1 : 0);
         sum("pending.keys", "Changed keys that are not indexed yet", IndexesReport::getPendingKeys);
         sum("lag.entries", "Applied log entries that the indexers have not read yet", IndexesReport::getLagEntries);

@@ -1,13 +1,12 @@
 package io.aitta.node;
 
-import java.nio.charset.StandardCharsets;
-import io.aitta.kv.indexes.IndexCommands;
 import com.google.protobuf.ByteString;
 import io.aitta.api.watch.RowEvents;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.config.ResourceUnavailableException;
+import io.aitta.kv.indexes.IndexCommands;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.proto.v1.BackupBegin;
@@ -26,6 +25,7 @@ import io.aitta.storage.rocksdb.RocksStore;
 import io.aitta.storage.rocksdb.StoreException;
 import io.aitta.topology.TableInfo;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -130,9 +130,11 @@ public final class StoredTables implements AutoCloseable {
         var id = new PartitionId(table.getName(), table.getCreatedEpoch(), 0);
         return reading(() -> {
             var commands = new ArrayList<List<String>>();
-            IndexCommands.forEachDefinition(store.replica(id).rows(), command -> commands.add(command.stream()
-                    .map(word -> word.toString(StandardCharsets.ISO_8859_1))
-                    .toList()));
+            IndexCommands.forEachDefinition(
+                    store.replica(id).rows(),
+                    command -> commands.add(command.stream()
+                            .map(word -> word.toString(StandardCharsets.ISO_8859_1))
+                            .toList()));
             return commands;
         });
     }

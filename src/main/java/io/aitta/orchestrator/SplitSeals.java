@@ -40,7 +40,8 @@ record SplitSeals(PartitionAccess partitions) {
             if (command instanceof BeginSplits begin && Feature.SEARCH.isEnabledAt(topology.clusterVersion())) {
                 begin.splits().stream()
                         .map(TopologyCommand.PlannedSplit::partition)
-                        .filter(partition -> topology.partitionsOf(partition.table()).size() == 1)
+                        .filter(partition ->
+                                topology.partitionsOf(partition.table()).size() == 1)
                         .forEach(partition -> seals.put(partition, seal(partition, topology)));
             }
         }
@@ -58,7 +59,8 @@ record SplitSeals(PartitionAccess partitions) {
         byte[] operation = Operations.encode(Operation.newBuilder().setRedis(request), null);
         return partitions
                 .write(partition, operation, Acknowledgement.QUORUM, System.nanoTime() + TIMEOUT_NANOS)
-                .thenApply(reply -> reply instanceof WriteReply.Done done && hasNoIndex(done.decode().getRedis()))
+                .thenApply(reply -> reply instanceof WriteReply.Done done
+                        && hasNoIndex(done.decode().getRedis()))
                 .toCompletableFuture();
     }
 

@@ -2,6 +2,7 @@ package io.aitta.transfer;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -9,7 +10,6 @@ import io.aitta.client.Consistency;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import com.google.common.collect.Lists;
 
 /**
  * Copies the search indexes of a table, which are not among its keys. An index is the command FT.CREATE that defines
@@ -22,12 +22,14 @@ public final class IndexDefinitions {
 
     /** The commands that create a table's indexes, followed by those for its aliases. The table has one partition, and the cluster version enables search. */
     public static List<List<String>> read(AittaTable table) {
-            var reply = table.withConsistency(Consistency.STRONG).execute("FT._DEFINITIONS").await();
-            return reply.getElementsList().stream()
-                    .map(command -> command.getElementsList().stream()
-                            .map(word -> word.getText().toString(ISO_8859_1))
-                            .toList())
-                    .toList();
+        var reply = table.withConsistency(Consistency.STRONG)
+                .execute("FT._DEFINITIONS")
+                .await();
+        return reply.getElementsList().stream()
+                .map(command -> command.getElementsList().stream()
+                        .map(word -> word.getText().toString(ISO_8859_1))
+                        .toList())
+                .toList();
     }
 
     /** Creates indexes and aliases, and replaces those that have the same name but another definition. Idempotent. */
@@ -49,7 +51,9 @@ public final class IndexDefinitions {
     }
 
     public static List<ByteString> bytesOf(List<String> command) {
-        return command.stream().map(word -> ByteString.copyFrom(word, ISO_8859_1)).toList();
+        return command.stream()
+                .map(word -> ByteString.copyFrom(word, ISO_8859_1))
+                .toList();
     }
 
     private static void run(AittaTable table, List<String> command) {

@@ -58,11 +58,13 @@ class IndexBackupTest extends BackupFixture {
 
         restore("indexed-books", "indexed-books", OptionalInt.of(1));
         assertThat(IndexDefinitions.read(books)).isEqualTo(ofFull);
-        assertThat(call("indexed-books", "FT.SEARCH first * NOCONTENT").toString()).isEqualTo("[1, \u00ff1]");
+        assertThat(call("indexed-books", "FT.SEARCH first * NOCONTENT").toString())
+                .isEqualTo("[1, \u00ff1]");
 
         restore("indexed-books", "indexed-copy", OptionalInt.empty());
         assertThat(IndexDefinitions.read(aitta.client().table("indexed-copy"))).isEqualTo(ofIncrement);
-        assertThat(call("indexed-copy", "FT.SEARCH alias -@t:{x} NOCONTENT").toString()).isEqualTo("[1, \u00ff2]");
+        assertThat(call("indexed-copy", "FT.SEARCH alias -@t:{x} NOCONTENT").toString())
+                .isEqualTo("[1, \u00ff2]");
 
         createTable("indexed-split", 2).set("kept", "v").await();
         assertThatThrownBy(() -> restore("indexed-books", "indexed-split", OptionalInt.empty()))

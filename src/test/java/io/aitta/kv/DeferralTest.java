@@ -2,9 +2,9 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.record.v1.Change;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.SessionStamp;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -65,7 +65,9 @@ class DeferralTest implements Deferral {
                 .deferring(new Deferral() {
                     @Override
                     public boolean slowsDown(List<Change> changes) {
-                        return changes.stream().anyMatch(change -> change.getKey().toStringUtf8().equals("indexed"));
+                        return changes.stream()
+                                .anyMatch(
+                                        change -> change.getKey().toStringUtf8().equals("indexed"));
                     }
 
                     @Override

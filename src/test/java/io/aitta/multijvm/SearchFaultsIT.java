@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Under faults, no search misses an acknowledged write, shows half a transaction, or returns an expired key. One client
  * adds a pair of documents in each transaction, together with a document that expires at once, and then searches.
  */
+@Tag("nightly")
 @Timeout(400)
 class SearchFaultsIT {
 
@@ -47,7 +49,8 @@ class SearchFaultsIT {
         try (var redis = new RespClient(cluster.node(1).redisAddress())) {
             Await.until("the index is created", LIMIT, () -> List.of("OK", "-Index already exists")
                     .contains(call(redis, "FT.CREATE pairs PREFIX 1 p: SCHEMA round NUMERIC side TAG")));
-            assertThat(call(redis, "FT.CREATE quiet PREFIX 1 q: SCHEMA words TEXT")).isEqualTo("OK");
+            assertThat(call(redis, "FT.CREATE quiet PREFIX 1 q: SCHEMA words TEXT"))
+                    .isEqualTo("OK");
             for (int i = 0; i < QUIET_KEYS; i++) {
                 assertThat(call(redis, "HSET q:" + i + " words quiet")).isEqualTo(1L);
             }
@@ -94,7 +97,12 @@ class SearchFaultsIT {
                 .filter(partition -> partition.getTable().equals("default"))
                 .findFirst()
                 .orElseThrow()
-                .getReplicasList().stream().filter(replica -> replica.getRole() == Role.ROLE_PRIMARY).findFirst().orElseThrow().getNode());
+                .getReplicasList()
+                .stream()
+                .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
+                .findFirst()
+                .orElseThrow()
+                .getNode());
     }
 
     private void serveFrom(NodeProcess node, AdminCommands admin) {
@@ -174,7 +182,8 @@ class SearchFaultsIT {
                 ? Map.of()
                 : files(node).stream()
                         .filter(file -> file.getParent().equals(commits.get(1)))
-                        .collect(Collectors.toMap(file -> file, file -> file.toFile().lastModified()));
+                        .collect(Collectors.toMap(
+                                file -> file, file -> file.toFile().lastModified()));
     }
 
     private static void corrupt(NodeProcess node) throws IOException {

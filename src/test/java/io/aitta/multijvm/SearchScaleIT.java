@@ -57,8 +57,9 @@ class SearchScaleIT {
         };
         timed(INDEXES + " indexes were created and got 10 documents each", () -> {
             pipeline(INDEXES, i -> ("FT.CREATE i" + i + " PREFIX 1 t" + i + ": SCHEMA tag TAG text TEXT").split(" "));
-            pipeline(10 * INDEXES, i -> ("HSET t" + i / 10 + ":" + i + " text word tag " + (i % 2 == 0 ? "even" : "odd"))
-                    .split(" "));
+            pipeline(
+                    10 * INDEXES,
+                    i -> ("HSET t" + i / 10 + ":" + i + " text word tag " + (i % 2 == 0 ? "even" : "odd")).split(" "));
         });
         timed("each was searched", searchAll);
         timed("each was searched again", searchAll);
@@ -72,9 +73,10 @@ class SearchScaleIT {
         start();
         int documents = (int) (MEGABYTES * 1_000_000L / DOCUMENT_BYTES);
         var random = new Random(1);
-        timed(documents + " documents were written", () -> pipeline(documents, i -> new String[] {
-            "HSET", "d:" + i, "n", "" + i, "tag", "t" + i % 10, "text", text(random)
-        }));
+        timed(
+                documents + " documents were written",
+                () -> pipeline(documents, i ->
+                        new String[] {"HSET", "d:" + i, "n", "" + i, "tag", "t" + i % 10, "text", text(random)}));
         Runnable search = () -> awaitCount("large", "@tag:{t0}", (documents + 9) / 10);
         timed("the index was built", () -> {
             pipeline(1, i -> "FT.CREATE large PREFIX 1 d: SCHEMA n NUMERIC tag TAG text TEXT".split(" "));

@@ -15,6 +15,7 @@ import static io.aitta.proto.v1.CheckKind.CHECK_KIND_ORCHESTRATOR;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_PARTITION;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_REPLICA;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_RETENTION;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SEARCH;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SPLIT;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_UPGRADE;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
@@ -23,7 +24,6 @@ import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 import static java.util.Objects.requireNonNull;
 
-import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SEARCH;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
@@ -681,11 +681,11 @@ final class CheckRules {
                     .flatMap(PartitionInfo::primary)
                     .filter(primary -> primary.node().equals(node))
                     .isPresent();
-            IndexChecks.check(id.table(), node, isPrimary, indexes, (verdict, message) -> add(
-                            verdict, CHECK_KIND_SEARCH, message)
-                    .setNode(node.value())
-                    .setTable(id.table())
-                    .setPartition(id.partition()));
+            IndexChecks.check(
+                    id.table(), node, isPrimary, indexes, (verdict, message) -> add(verdict, CHECK_KIND_SEARCH, message)
+                            .setNode(node.value())
+                            .setTable(id.table())
+                            .setPartition(id.partition()));
         });
     }
 

@@ -25,7 +25,8 @@ final class IndexChecks {
         if (!report.getError().isEmpty()) {
             findings.accept(
                     CHECK_VERDICT_DEGRADED,
-                    subject + " have failed, and are retried: " + report.getError() + ". Check the node's disk and log");
+                    subject + " have failed, and are retried: " + report.getError()
+                            + ". Check the node's disk and log");
         } else if (report.getBuilding() > 0) {
             findings.accept(
                     CHECK_VERDICT_HEALTHY,

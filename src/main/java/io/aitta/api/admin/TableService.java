@@ -1,6 +1,5 @@
 package io.aitta.api.admin;
 
-import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
@@ -10,6 +9,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.config.LimitSettings;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.CrossPartitionReports;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.AlterTableRequest;

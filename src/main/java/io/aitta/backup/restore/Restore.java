@@ -1,6 +1,5 @@
 package io.aitta.backup.restore;
 
-import io.aitta.proto.v1.Table;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupRepository;
@@ -12,6 +11,7 @@ import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.restore.ChangeReplay.Part;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.User;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;

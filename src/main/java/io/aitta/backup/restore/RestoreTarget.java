@@ -1,6 +1,5 @@
 package io.aitta.backup.restore;
 
-import io.aitta.transfer.IndexDefinitions;
 import com.google.protobuf.ByteString;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.client.AittaClient;
@@ -25,6 +24,7 @@ import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.User;
+import io.aitta.transfer.IndexDefinitions;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.RowWriter;
 import java.time.Duration;

@@ -1,8 +1,5 @@
 package io.aitta.cli.keys;
 
-import io.aitta.common.Feature;
-import io.aitta.transfer.redis.RedisIndexes;
-import io.aitta.transfer.IndexDefinitions;
 import com.google.protobuf.ByteString;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupSource;
@@ -20,11 +17,13 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
+import io.aitta.common.Feature;
 import io.aitta.config.Directories;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Partition;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.ExportFile;
+import io.aitta.transfer.IndexDefinitions;
 import io.aitta.transfer.KeySnapshots;
 import io.aitta.transfer.PartitionRows;
 import io.aitta.transfer.Pump;
@@ -35,6 +34,7 @@ import io.aitta.transfer.Turns;
 import io.aitta.transfer.redis.RedisExporter;
 import io.aitta.transfer.redis.RedisExporter.Check;
 import io.aitta.transfer.redis.RedisExporter.Mode;
+import io.aitta.transfer.redis.RedisIndexes;
 import io.aitta.transfer.redis.TransferFailure;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -142,8 +142,9 @@ final class ExportCommand extends CliCommand {
     /** The commands that create the table's search indexes. */
     private List<List<String>> indexes() {
         var topology = TransferMixin.topologyOf(this);
-        boolean mayHaveAny = Feature.SEARCH.isEnabledAt(topology.getClusterVersion()) && topology.getTablesList().stream()
-                .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
+        boolean mayHaveAny = Feature.SEARCH.isEnabledAt(topology.getClusterVersion())
+                && topology.getTablesList().stream()
+                        .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
         return mayHaveAny ? IndexDefinitions.read(table()) : List.of();
     }
 

@@ -5,8 +5,6 @@ import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
-import java.util.function.Consumer;
-import io.aitta.kv.rows.RowReader;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -21,6 +19,7 @@ import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.IndexRows;
 import io.aitta.kv.rows.IndexRows.Kind;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.IndexChange;
 import io.aitta.proto.record.v1.StoredIndex;
@@ -28,6 +27,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * The commands that change or list the definitions of search indexes. They only write {@link IndexRows}: each replica

@@ -2,7 +2,6 @@ package io.aitta.partition.agent;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.topology.reconciler.IndexReadiness;
 import com.google.common.collect.Maps;
 import com.sun.management.OperatingSystemMXBean;
 import io.aitta.common.NodeId;
@@ -17,6 +16,7 @@ import io.aitta.storage.rocksdb.StoreException;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.reconciler.ClusterUsage;
+import io.aitta.topology.reconciler.IndexReadiness;
 import io.aitta.topology.reconciler.PartitionUsage;
 import java.lang.management.ManagementFactory;
 import java.util.Comparator;
@@ -173,16 +173,17 @@ public final class UsageMeter {
             usage.getTableRequestsMap().forEach((table, count) -> requests.merge(table, count, Long::sum));
             usage.getStraddlingRequestsMap()
                     .forEach((id, count) -> straddling.merge(PartitionId.parse(id), count, Long::sum));
-            usage.getIndexesUnreadyMillisMap().forEach((id, millis) -> unready.computeIfAbsent(
-                            PartitionId.parse(id), first -> new HashMap<>())
-                    .put(node, millis));
+            usage.getIndexesUnreadyMillisMap()
+                    .forEach((id, millis) -> unready.computeIfAbsent(PartitionId.parse(id), first -> new HashMap<>())
+                            .put(node, millis));
             if (usage.getIdleCore()) {
                 withIdleCore.add(node);
             }
         });
         var shares = Maps.transformEntries(
                 straddling, (id, count) -> (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L)));
-        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready));
+        return new ClusterUsage(
+                new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready));
     }
 
     private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.proto.record.v1.Change;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Deferral;
 import io.aitta.kv.Operations;
@@ -12,6 +11,7 @@ import io.aitta.kv.space.TimeLimit;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads.Priority;
 import io.aitta.partition.replica.cold.LoadTime;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.storage.rocksdb.StoreException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -99,7 +99,8 @@ final class ColdWrites implements Deferral {
         var indexer = local.indexer();
         return indexer != null
                 && indexer.isLagging()
-                && changes.stream().anyMatch(change -> !change.getKey().isEmpty() && indexer.isLagging(change.getKey()));
+                && changes.stream()
+                        .anyMatch(change -> !change.getKey().isEmpty() && indexer.isLagging(change.getKey()));
     }
 
     @Override

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
@@ -27,6 +26,7 @@ import io.aitta.partition.replica.snapshot.SnapshotHistory;
 import io.aitta.partition.replica.snapshot.SnapshotReceivers;
 import io.aitta.partition.replica.snapshot.SnapshotSource;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;

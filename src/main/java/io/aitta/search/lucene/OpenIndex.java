@@ -1,9 +1,8 @@
 package io.aitta.search.lucene;
 
-import org.apache.lucene.index.LogDocMergePolicy;
-import io.aitta.kv.indexes.VectorOptions;
-import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.indexes.Schema;
+import io.aitta.kv.indexes.SchemaField;
+import io.aitta.kv.indexes.VectorOptions;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -11,6 +10,7 @@ import org.apache.lucene.index.ConcurrentMergeScheduler;
 import org.apache.lucene.index.DirectoryReader;
 import org.apache.lucene.index.IndexWriter;
 import org.apache.lucene.index.IndexWriterConfig;
+import org.apache.lucene.index.LogDocMergePolicy;
 import org.apache.lucene.index.MergePolicy;
 import org.apache.lucene.store.FSDirectory;
 import org.apache.lucene.store.NRTCachingDirectory;

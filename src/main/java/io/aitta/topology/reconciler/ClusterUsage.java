@@ -46,7 +46,11 @@ public record ClusterUsage(
     }
 
     /** For a cluster without search indexes. */
-    public ClusterUsage(DiskCapacity disks, Map<PartitionId, PartitionUsage> partitions, Set<NodeId> withIdleCore, Map<PartitionId, Double> straddling) {
+    public ClusterUsage(
+            DiskCapacity disks,
+            Map<PartitionId, PartitionUsage> partitions,
+            Set<NodeId> withIdleCore,
+            Map<PartitionId, Double> straddling) {
         this(disks, partitions, withIdleCore, straddling, IndexReadiness.NONE);
     }
 

@@ -155,8 +155,8 @@ final class PrimaryTransfers {
         if (!isUrgent && (move != null || isPreferred && !indexes.isOverdue(partition.id(), primary))) {
             return Optional.empty();
         }
-        Optional<NodeId> best = best(partition, move, now)
-                .filter(node -> isUrgent || indexes.isReady(partition.id(), node));
+        Optional<NodeId> best =
+                best(partition, move, now).filter(node -> isUrgent || indexes.isReady(partition.id(), node));
         if (best.isEmpty() || best.get().equals(primary)) {
             return Optional.empty();
         }

@@ -29,7 +29,8 @@ public final class RedisIndexes {
                 String text = reply.getText().toStringUtf8();
                 if (reply.getKind() == RedisReply.Kind.ERROR && !text.contains("already exists")) {
                     throw new IOException("all keys are exported, but the search index or alias '" + command.get(1)
-                            + "' was rejected: " + text + ". FT._DEFINITIONS in Aitta lists the commands for all of them");
+                            + "' was rejected: " + text
+                            + ". FT._DEFINITIONS in Aitta lists the commands for all of them");
                 }
             }
         }

@@ -3,7 +3,6 @@ package io.aitta.cli.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.List;
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.backup.BackupCreator;
@@ -30,6 +29,7 @@ import io.grpc.ServerInterceptor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;

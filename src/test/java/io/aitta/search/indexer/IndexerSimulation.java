@@ -83,7 +83,9 @@ final class IndexerSimulation {
         settle();
 
         indexer.close();
-        assertThat(documentMemory.usedBytes() + pendingMemory.usedBytes()).as("memory after closing").isZero();
+        assertThat(documentMemory.usedBytes() + pendingMemory.usedBytes())
+                .as("memory after closing")
+                .isZero();
         indexer = newIndexer();
         files.updates = 0;
         settle();
@@ -217,9 +219,9 @@ final class IndexerSimulation {
                 assertThat(definition).as("the definition of a served index").isPresent();
                 var schema = SchemaParser.parse(definition.get().getArgumentsList());
                 var expected = new HashMap<ByteString, Document>();
-                ((MemoryState) view.rows()).values().keySet().stream()
-                        .filter(schema::covers)
-                        .forEach(key -> SimulatedFiles.read(schema, key, view)
+                ((MemoryState) view.rows())
+                        .values().keySet().stream().filter(schema::covers).forEach(key -> SimulatedFiles.read(
+                                        schema, key, view)
                                 .ifPresent(document -> expected.put(key, document)));
                 assertThat(index.documents().visible)
                         .as("index %s at entry %d", text, view.index())

@@ -122,7 +122,8 @@ final class SimulatedFiles implements IndexFiles<SimulatedFiles.MapDocuments> {
             return Optional.empty();
         }
         var texts = values.fields().stream()
-                .map(field -> field.definition().name() + "=" + field.texts().get(0).toStringUtf8())
+                .map(field ->
+                        field.definition().name() + "=" + field.texts().get(0).toStringUtf8())
                 .toList();
         long expires = DocumentMapper.expiresAt(keys.get(key).orElseThrow());
         return Optional.of(new Document(texts.toString(), values.staleMillis(), expires));
@@ -162,14 +163,16 @@ final class SimulatedFiles implements IndexFiles<SimulatedFiles.MapDocuments> {
         @Override
         public void update(ByteString key, ReplicaView view) {
             updates++;
-            open().compute(key, (same, old) -> read(definition.schema(), key, view).orElse(null));
+            open().compute(key, (same, old) -> read(definition.schema(), key, view)
+                    .orElse(null));
         }
 
         @Override
         public void updateExpiry(ByteString key, ReplicaView view) {
             keysOf(view).get(key).ifPresent(row -> open().computeIfPresent(
                             key,
-                            (same, old) -> new Document(old.values(), old.staleMillis(), DocumentMapper.expiresAt(row))));
+                            (same, old) ->
+                                    new Document(old.values(), old.staleMillis(), DocumentMapper.expiresAt(row))));
         }
 
         @Override

@@ -59,14 +59,16 @@ final class SimulatedLog {
         var range = DeleteRangeOperation.newBuilder()
                 .setFrom(ByteString.copyFromUtf8(from))
                 .setTo(ByteString.copyFromUtf8(to));
-        primary.state.apply(primary.nowMillis, Operations.encode(Operation.newBuilder().setDeleteRange(range), null));
+        primary.state.apply(
+                primary.nowMillis, Operations.encode(Operation.newBuilder().setDeleteRange(range), null));
         append(primary.state.changes);
     }
 
     private void append(List<Change> changes) {
         var rows = new MemoryState();
         rows.rows.putAll(primary.state.rows);
-        var applied = primary.state.applied.clone().setAppliedIndex(states.size()).setAppliedTerm(term.value());
+        var applied =
+                primary.state.applied.clone().setAppliedIndex(states.size()).setAppliedTerm(term.value());
         states.add(new State(applied.build(), rows, List.copyOf(changes)));
     }
 
@@ -104,7 +106,9 @@ final class SimulatedLog {
             @Override
             public Optional<Page> logAfter(long index) {
                 if (index < keptAfter) {
-                    return skipsGaps ? Optional.of(new Page(List.of(), Math.min(keptAfter, applied))) : Optional.empty();
+                    return skipsGaps
+                            ? Optional.of(new Page(List.of(), Math.min(keptAfter, applied)))
+                            : Optional.empty();
                 }
                 int through = (int) Math.min(applied, index + 1 + random.nextInt(4));
                 var entries = new ArrayList<Entry>();

@@ -1,12 +1,12 @@
 package io.aitta.search.service;
 
 import static org.assertj.core.api.Assertions.assertThat;
-
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import io.aitta.proto.v1.ListTablesRequest;
-import io.aitta.proto.v1.SplitTableRequest;
+
 import io.aitta.Await;
 import io.aitta.api.redis.RedisNodeFixture;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.SplitTableRequest;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -206,11 +206,22 @@ class IndexCommandsTest extends RedisNodeFixture {
         call("JSON.SET a $ {\"tags\":[\"x\",true,null],\"n\":1,\"o\":{\"n\":[7,8]},\"v\":[1,2]}");
         call("JSON.SET b $ {\"tags\":null}");
         call("JSON.SET c $ {\"n\":\"1\"}");
-        assertThat(client.call("FT.SEARCH", "i", "@tags:{true} @n:[8 8]", "NOCONTENT").toString())
+        assertThat(client.call("FT.SEARCH", "i", "@tags:{true} @n:[8 8]", "NOCONTENT")
+                        .toString())
                 .isEqualTo("[1, a]");
         assertThat(info("i", "num_docs")).isEqualTo(2L);
         assertThat(info("i", "invalid_keys")).isEqualTo(List.of("c"));
-        assertThat(client.call("FT.SEARCH", "i", "*=>[KNN 1 @v $q]", "PARAMS", "2", "q", "\0".repeat(8), "NOCONTENT", "DIALECT", "2")
+        assertThat(client.call(
+                                "FT.SEARCH",
+                                "i",
+                                "*=>[KNN 1 @v $q]",
+                                "PARAMS",
+                                "2",
+                                "q",
+                                "\0".repeat(8),
+                                "NOCONTENT",
+                                "DIALECT",
+                                "2")
                         .toString())
                 .isEqualTo("[1, a]");
     }
@@ -226,17 +237,16 @@ class IndexCommandsTest extends RedisNodeFixture {
 
     @Test
     void aTableWithAnIndexIsNotSplitAndASplitTableTakesNoIndex() {
-        var split = SplitTableRequest.newBuilder().setName(table).setPartitions(2).build();
+        var split =
+                SplitTableRequest.newBuilder().setName(table).setPartitions(2).build();
         call("FT.CREATE i SCHEMA t TAG");
         assertThatThrownBy(() -> aitta.client().admin().splitTable(split)).hasMessageContaining("has search indexes");
         call("FT.DROPINDEX i");
         aitta.client().admin().splitTable(split);
-        Await.until("the table is split", () -> aitta.client()
-                .admin()
-                .listTables(ListTablesRequest.getDefaultInstance())
-                .getTablesList()
-                .stream()
-                .anyMatch(found -> found.getName().equals(table) && found.getPartitions() == 2));
+        Await.until(
+                "the table is split",
+                () -> aitta.client().admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
+                        .anyMatch(found -> found.getName().equals(table) && found.getPartitions() == 2));
         assertThat(call("FT.CREATE i SCHEMA t TAG").toString()).contains("need a table with one partition");
         assertThatThrownBy(() -> aitta.client()
                         .table(table)

@@ -666,7 +666,14 @@ class ReconcilerTest {
                 partition.withSlots(SlotRange.evenPart(partition.id().partition(), partitions.size())));
         var table = new TableInfo("t", new Epoch(1), partitions.size(), 3).withBalanceDue(balanceDue);
         var topology = new Topology(new Epoch(epoch), "c", nodes.values(), Map.of(table, partitions), moves, List.of());
-        return reconciler.decide(topology, up, unhealthy, new ClusterUsage(capacity, Map.of(), Set.of(), Map.of(), indexes), reports, now, 42);
+        return reconciler.decide(
+                topology,
+                up,
+                unhealthy,
+                new ClusterUsage(capacity, Map.of(), Set.of(), Map.of(), indexes),
+                reports,
+                now,
+                42);
     }
 
     private void plan(PlannedMove... planned) {

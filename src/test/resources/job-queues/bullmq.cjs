@@ -20,6 +20,8 @@ process.stdin.on('end', () => (produces = false)).resume();
 async function main() {
   let count = 0;
   for (; produces; await sleep(5)) {
+    // Keep the backlog short, so that a slow machine can finish it.
+    while (count - (await queue.getCompletedCount()) > 50) await sleep(50);
     const job = () => ({ name: 'send', queueName: 'mail', data: { number: count++ } });
     if (count % 10 === 0) await flows.add({ ...job(), children: [job(), job()] });
     else await queue.add('send', job().data, [{}, { delay: 50 }, { priority: 1 }][count % 3]);

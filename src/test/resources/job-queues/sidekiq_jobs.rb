@@ -28,6 +28,8 @@ unless Sidekiq.server?
     input = Thread.new { $stdin.read }
     count = 0
     while input.alive?
+      # Keep the backlog short, so that a slow machine can finish it.
+      sleep 0.05 while count - Sidekiq.redis { |redis| redis.get('sidekiq-runs') }.to_i > 50
       job = Mail.set(queue: queues[count % 3])
       count % 10 == 9 ? job.perform_in(0.05, count) : job.perform_async(count)
       count += 1

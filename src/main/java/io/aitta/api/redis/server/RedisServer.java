@@ -60,6 +60,8 @@ public final class RedisServer {
     private static final String FULL = "-ERR max number of clients reached\r\n";
     /** How long a client above the limit may take for its TLS handshake, after which it gets {@link #FULL}. */
     private static final Duration REJECTION_TIMEOUT = Duration.ofSeconds(10);
+    /** The longest wait for disconnected clients at shutdown. A connection takes long only if it runs a slow command. */
+    private static final Duration DISCONNECT_TIMEOUT = Duration.ofSeconds(2);
 
     private static final String OLD_GRPC = "the Redis port needs a newer io.grpc:grpc-netty-shaded than the class path"
             + " has; use gRPC 1.85 or later, or set aitta.redis.enabled = off";
@@ -282,9 +284,17 @@ public final class RedisServer {
                 .thenCompose(unbound -> {
                     var allGone = clients.allGone();
                     clients.all().forEach(client -> client.outbox.announceShutdown());
-                    return allGone.completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS);
+                    return awaitAtMost(allGone, limit).thenCompose(waited -> {
+                        // A connection needs its event loop to release what it holds, so it ends before the loops stop.
+                        clients.all().forEach(client -> client.outbox.disconnect());
+                        return awaitAtMost(allGone, DISCONNECT_TIMEOUT);
+                    });
                 })
                 .thenCompose(gone -> sockets.close())
                 .thenApply(closed -> Done.getInstance());
+    }
+
+    private static CompletableFuture<Void> awaitAtMost(CompletableFuture<Void> event, Duration limit) {
+        return event.copy().completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS);
     }
 }

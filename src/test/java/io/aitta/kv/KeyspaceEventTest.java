@@ -23,7 +23,10 @@ class KeyspaceEventTest {
         for (var event : KeyspaceEvent.values()) {
             if (event.compareTo(KeyspaceEvent.UNKNOWN) > 0) {
                 assertThat(event.text())
-                        .isEqualTo(event.name().toLowerCase(Locale.ROOT).replace("xgroup_", "xgroup-"));
+                        .isEqualTo(event.name()
+                                .toLowerCase(Locale.ROOT)
+                                .replace("xgroup_", "xgroup-")
+                                .replace("json_", "json."));
             }
         }
     }

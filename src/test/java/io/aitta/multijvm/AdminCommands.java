@@ -189,7 +189,8 @@ final class AdminCommands {
         }
     }
 
-    private static Stream<Partition> groupsOf(Topology topology) {
+    /** All Raft groups: the partitions, and the coordinators of the tables. */
+    static Stream<Partition> groupsOf(Topology topology) {
         return Stream.concat(
                 topology.getPartitionsList().stream(),
                 topology.getTablesList().stream().filter(Table::hasCoordinator).map(Table::getCoordinator));

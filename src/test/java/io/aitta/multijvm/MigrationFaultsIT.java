@@ -247,7 +247,7 @@ class MigrationFaultsIT {
         Await.pass(Duration.ofSeconds(2));
         cluster.nodes().forEach(cluster::stop);
         for (var node : cluster.nodes()) {
-            long held = topology.getPartitionsList().stream()
+            long held = AdminCommands.groupsOf(topology)
                     .filter(partition -> nodesOf(partition).contains(node.id))
                     .count();
             assertThat(LeftOnDisk.partitionsOf(node))

@@ -243,7 +243,7 @@ class DataFixturesTest {
                 .toList();
         assertThat(send(node, commands)).isEqualTo(recorded);
         assertThat(run(dir, node, "table list"))
-                .containsPattern("split +sharded +4 ")
+                .containsPattern("split +auto +4 ")
                 .contains("ordered has an ordered index");
     }
 

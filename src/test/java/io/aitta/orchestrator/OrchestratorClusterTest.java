@@ -83,7 +83,7 @@ class OrchestratorClusterTest {
                 AdminRequests.createTable("users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
                 deadline());
         await(() -> assertThat(n2.view.current().table("users")).isPresent());
-        for (var partition : n2.view.current().partitionsOf("users")) {
+        for (var partition : n2.view.current().groupsOf("users")) {
             n2.client.reportPrimary(partition.id(), new Term(1), partition.preferredPrimary());
         }
         assertThat(get(created)).isEqualTo(new OrchestratorReply.Done(2, 0));

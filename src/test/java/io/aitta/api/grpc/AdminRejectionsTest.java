@@ -8,6 +8,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
 import io.aitta.api.ApiException;
 import io.aitta.api.OpenServer;
+import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.AdminGrpc;
@@ -229,11 +230,11 @@ class AdminRejectionsTest {
                 no(
                         AddReplicaRequest.newBuilder()
                                 .setTable("default")
-                                .setPartition(LAST + 1)
+                                .setPartition(PartitionId.COORDINATOR + 1)
                                 .setNode("n2"),
                         "PARTITION_NOT_FOUND",
                         "partition",
-                        "no partition 256 in any table"),
+                        "no partition 257 in any table"),
                 no(
                         RemoveReplicaRequest.newBuilder().setTable("a/b").setNode("n2"),
                         "BAD_TABLE_NAME",

@@ -71,20 +71,18 @@ class SilentDifferencesTest extends RedisNodeFixture {
     }
 
     @Test
-    void aScriptMayOnlyScanTheSlotThatItSees() {
+    void aScriptScansAllSlots() {
         expect(send(client, "SET {t}a 1", "SET other 1"), "OK", "OK");
         assertThat(eval("return redis.call('keys', '{t}*')", "{t}")).isEqualTo(List.of("{t}a"));
         assertThat(eval("return redis.call('scan', 0, 'match', '{t}*')[2]", "{t}"))
                 .isEqualTo(List.of("{t}a"));
-        for (String scan : List.of("'keys', '*'", "'keys', '{u}*'", "'scan', 0")) {
-            assertThat(eval("redis.call('del', '{t}a') return redis.pcall(" + scan + ")", "{t}"))
-                    .asString()
-                    .contains("needs a pattern with the hash tag");
+        for (String scan : List.of("redis.call('keys', '*')", "redis.call('scan', 0)[2]")) {
+            assertThat(eval("local keys = " + scan + " table.sort(keys) return keys", "{t}"))
+                    .isEqualTo(List.of("other", "{t}a"));
         }
+        assertThat(eval("return redis.call('keys', '{u}*')", "{t}")).isEqualTo(List.of());
         assertThat(client.call("EVAL", "return redis.call('keys', 'oth*')", "0"))
-                .asString()
-                .contains("needs a pattern with the hash tag");
-        assertThat(client.call("GET", "{t}a")).isEqualTo("1");
+                .isEqualTo(List.of("other"));
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
 import io.aitta.cli.Shell.Result;
@@ -180,27 +181,31 @@ class CommandsTest extends SingleNodeFixture {
                 shell.run("table", "list"),
                 0,
                 """
-                TABLE    KIND     PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
-                _meta    single            1         1  never  strong  -                0  -             0
-                default  single            1         1  never  strong  -          %7d  -             0
-                t        sharded           2         1  never  strong  -          %7d  -             0
+                TABLE    SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
+                _meta    manual           1         1  never  strong  -                0  -             0
+                default  manual           1         1  never  strong  -          %7d  -             0
+                t        auto             2         1  never  strong  -          %7d  -             0
                 """
                         .formatted(createdEpoch("default"), epoch));
         expect(
                 shell.run("table", "describe", "t"),
                 0,
                 """
-                TABLE  KIND     PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
-                t      sharded           2         1  never  strong  -          %7d  -             0
+                TABLE  SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
+                t      auto             2         1  never  strong  -          %7d  -             0
 
-                TABLE  PARTITION  SLOTS       TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
-                t              0  0-8191         1  n1       -            -         -
-                t              1  8192-16383     1  n1       -            -         -
+                TABLE  PARTITION  SLOTS        TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
+                t              0  0-8191          1  n1       -            -         -
+                t              1  8192-16383      1  n1       -            -         -
+                t            256  coordinator     1  n1       -            -         -
                 """
                         .formatted(epoch));
         assertThat(json("table", "describe", "t").at("/partitions/1/replicas/0"))
                 .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
-        assertThat(json("table", "list").at("/tables/2"))
+        var listed = (ObjectNode) json("table", "list").at("/tables/2");
+        assertThat(listed.remove("coordinator").at("/replicas/0"))
+                .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
+        assertThat(listed)
                 .isEqualTo(tree("{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
                         + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
                         + "'max_value_bytes':0},'learners':{},'under_replicated':0,'sharded':true,'partitions_wanted':0,'recoveries':0,"

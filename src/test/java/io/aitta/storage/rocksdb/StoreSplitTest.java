@@ -172,11 +172,13 @@ class StoreSplitTest {
                         .mapToObj(i -> set((i < 100 ? "k{tag}" : "k") + i, "v"))
                         .toArray(byte[][]::new));
         for (var span : List.of(KeySpan.ALL, KeySpan.ofPrefix(utf8("k")))) {
+            // Deleting all keys takes one tombstone on each side of the row that seals the search indexes.
+            int tombstones = span.equals(KeySpan.ALL) ? 2 : 1;
             byte[] entry = Entries.evaluate(parent, 1, List.of(Operations.deleteRange(span, null)))
                     .entry();
             assertThat(RowLayout.rowsOf(EffectsCodec.decode(entry), parent.applyState())
                             .deletedRanges())
-                    .hasSize(1);
+                    .hasSize(tombstones);
         }
         apply(parent, Operations.deleteRange(KeySpan.ofPrefix(utf8("k")), null));
         assertThat(keys(PARENT)).containsExactly("bar", "foo");

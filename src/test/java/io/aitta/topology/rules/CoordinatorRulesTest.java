@@ -104,6 +104,8 @@ class CoordinatorRulesTest {
         assertThat(coordinator("t").term())
                 .as("above an unreported forced recovery")
                 .isGreaterThan(lastTerm);
-        assertThat(cluster.table("t").message().getRecoveries()).isOne();
+        assertThat(cluster.table("t").message().getRecoveries())
+                .as("a replacement skips one recovery epoch")
+                .isEqualTo(2);
     }
 }

@@ -119,10 +119,10 @@ class ImportAdviceTest extends LiveImportFixture {
         server.client().call("SET", "k", "0");
         server.client().call("SELECT", "2");
         server.client().call("SET", "k", "2");
-        createTable("sharded", 2);
-        assertThat(errorOf("-t sharded " + importing(server, "--follow"))).contains("needs a single-partition table");
         assertThat(errorOf("-t 2 " + importing(server, "--follow"))).contains("give another --table");
 
+        // A sharded table suits, because transactions may cross its partitions.
+        createTable("3", 2);
         try (var importer = new RunningCommand(shell, "-t 3 " + importing(server, "--follow"))) {
             importer.await("the snapshot is loaded", () -> Files.exists(progressFile()));
         }

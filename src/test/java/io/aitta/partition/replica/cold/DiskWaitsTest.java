@@ -90,7 +90,7 @@ class DiskWaitsTest extends LiveGroup {
             json.numincrby j n 1; json.nummultby j n 2; json.numpowby j n 2; json.toggle j t; json.strappend j s "x"
             json.arrappend j a 1; json.arrinsert j a 0 1; json.arrpop j a; json.arrtrim j a 9 5000; json.clear j a; json.del j m
             json.forget j
-            publish c m; spublish c m; flushdb; flushall
+            keys *; dbsize; publish c m; spublish c m; flushdb; flushall
             """;
 
     private final Queue<Runnable> ioTasks = new LinkedBlockingQueue<>();

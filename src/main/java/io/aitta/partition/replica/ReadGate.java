@@ -142,11 +142,16 @@ public final class ReadGate {
 
     /** Whether a query is the beginning of a scan or a count that must wait for the release of a lock. */
     public boolean waitsForLock(Query query, ReadLevel level) {
+        return meetsLock(query, level, locks.applied());
+    }
+
+    /** Like {@link #waitsForLock}, for the locks of a snapshot. */
+    public static boolean meetsLock(Query query, ReadLevel level, LockedKeys locked) {
         if (query instanceof ScanQuery scan) {
             // A backup reads everything, and completes the transactions that it finds from the binlog.
-            return scan.snapshot().isEmpty() && !scan.everything() && locks.holdsBack(scan.selection(), level);
+            return scan.snapshot().isEmpty() && !scan.everything() && ReadLocks.holdsBack(locked, scan.selection(), level);
         }
-        return query instanceof Query.Count count && locks.holdsBack(count.selection(), level);
+        return query instanceof Query.Count count && ReadLocks.holdsBack(locked, count.selection(), level);
     }
 
     private Optional<Reading> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {

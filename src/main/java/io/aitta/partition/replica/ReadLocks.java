@@ -89,8 +89,8 @@ final class ReadLocks {
         return isRaised ? applied.getTimestampMillis() : nowMillis;
     }
 
-    /** Whether a scan or a count must not begin now, because it could miss a transaction that has been acknowledged. */
-    boolean holdsBack(Selection selection, ReadLevel level) {
-        return respectsLocks(level) && applied().containsAny(selection.span()::contains);
+    /** Whether a scan or a count of a state with these locks could miss a transaction that has been acknowledged. */
+    static boolean holdsBack(LockedKeys locked, Selection selection, ReadLevel level) {
+        return respectsLocks(level) && locked.containsAny(selection.span()::contains);
     }
 }

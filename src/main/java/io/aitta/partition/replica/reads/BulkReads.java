@@ -5,9 +5,11 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.ReadGate;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.cold.IoThreads;
@@ -206,6 +208,10 @@ public final class BulkReads implements BulkReader {
             return Optional.empty();
         }
         var applied = view.applyState();
+        if (query.snapshot().isEmpty() && ReadGate.meetsLock(query, level, new LockedKeys(applied.getLocks()))) {
+            // A key was locked while the scan waited for its thread. The scan begins again, and waits for the release.
+            return Optional.empty();
+        }
         if (!query.everything()
                 && !SlotRanges.of(applied).contains(query.selection().slots())) {
             return Optional.of(misrouted(replica, query.selection()));

@@ -24,6 +24,9 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Step;
+import io.aitta.proto.record.v1.Turn;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -250,6 +253,23 @@ class BulkReadsTest {
         }
         assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
                 .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+    }
+
+    /** The snapshot would have a write that has followed a transaction across partitions, and yet miss the transaction. */
+    @Test
+    void aScanDoesNotUseASnapshotInWhichAKeyIsLocked() {
+        set("a", "before the transaction");
+        before("cachingView", () -> {
+            var lock = Step.newBuilder()
+                    .setTurn(Turn.newBuilder().setTerm(1).setCounter(1))
+                    .addKeys(utf8("a"));
+            apply(Operations.encode(Operation.newBuilder().setStep(lock), null));
+            set("b", "after the transaction");
+        });
+        FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
+        var all = query(KeySpan.ALL, null, 10, "", false);
+        assertThat(scan(all, new ReadLevel.Session(1))).isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+        assertThat(keys((ScanReply.Page) scan(all, ReadLevel.EVENTUAL))).containsExactly("a", "b");
     }
 
     /** Replaces the replica by a primary whose store runs an action before each call of a method. */

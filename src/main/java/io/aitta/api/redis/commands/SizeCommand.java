@@ -78,10 +78,13 @@ public final class SizeCommand {
     }
 
     private Plan atCoordinator(Request request, Estimate total) {
-        if (estimates && !total.exact()) {
+        boolean isTooLarge = total.keys() > MAX_LOCKED_KEYS || scannedBytes(total) > MAX_LOCKED_BYTES;
+        if (estimates && (isTooLarge || !total.exact())) {
             return Reply.integer(total.keys());
-        } else if (total.keys() > MAX_LOCKED_KEYS || scannedBytes(total) > MAX_LOCKED_BYTES) {
-            throw tooManyKeys(total);
+        } else if (isTooLarge) {
+            throw RedisException.limit("a split database is locked while its keys are counted, so it may have at most "
+                    + MAX_LOCKED_KEYS + " keys and " + (MAX_LOCKED_BYTES >> 20) + " MiB, but has about " + total.keys()
+                    + " keys and " + (scannedBytes(total) >> 20) + " MiB: " + ADVICE);
         }
         return CommandPlanner.plan(request, DataCommands.named("dbsize"));
     }

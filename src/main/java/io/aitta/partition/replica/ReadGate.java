@@ -149,7 +149,9 @@ public final class ReadGate {
     public static boolean meetsLock(Query query, ReadLevel level, LockedKeys locked) {
         if (query instanceof ScanQuery scan) {
             // A backup reads everything, and completes the transactions that it finds from the binlog.
-            return scan.snapshot().isEmpty() && !scan.everything() && ReadLocks.holdsBack(locked, scan.selection(), level);
+            return scan.snapshot().isEmpty()
+                    && !scan.everything()
+                    && ReadLocks.holdsBack(locked, scan.selection(), level);
         }
         return query instanceof Query.Count count && ReadLocks.holdsBack(locked, count.selection(), level);
     }

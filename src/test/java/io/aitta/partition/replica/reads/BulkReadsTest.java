@@ -268,7 +268,8 @@ class BulkReadsTest {
         });
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
         var all = query(KeySpan.ALL, null, 10, "", false);
-        assertThat(scan(all, new ReadLevel.Session(1))).isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+        assertThat(scan(all, new ReadLevel.Session(1)))
+                .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
         assertThat(keys((ScanReply.Page) scan(all, ReadLevel.EVENTUAL))).containsExactly("a", "b");
     }
 

@@ -29,6 +29,7 @@ import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.redis.Comparison;
 import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
+import io.aitta.transfer.redis.RedisIndexes;
 import io.aitta.transfer.redis.RedisRows;
 import io.aitta.transfer.redis.TransferFailure;
 import java.io.BufferedInputStream;
@@ -275,6 +276,7 @@ final class ImportCommand extends CliCommand {
                     .write(key, row);
             try (var source = new RedisRows(address)) {
                 source.caveat().ifPresent(this::warn);
+                RedisIndexes.importWarning(address).ifPresent(this::warn);
                 String into = tableOf(address.database().orElse(0)) + " of cluster "
                         + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
                 var pump = new Pump<RedisRows.Key>(
@@ -306,6 +308,10 @@ final class ImportCommand extends CliCommand {
             if (ifAbsent) {
                 throw CommandException.badInput(
                         "--if-absent cannot be combined with --follow, which needs empty tables");
+            }
+            // A resumed import of a Redis Cluster may not need the node that the URL names.
+            if (!finish && !transfer.resume()) {
+                RedisIndexes.importWarning(address).ifPresent(this::warn);
             }
             progress.enable();
             var work = new LiveImport(address, this, file, "skip".equals(onError));

@@ -1,15 +1,49 @@
 package io.aitta.transfer.redis;
 
+import com.google.protobuf.TextFormat;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.IndexDefinitions;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
 
-/** Creates the search indexes of an exported table in a Redis server. */
+/** The search indexes of a Redis server: an export creates them, and an import reports that it leaves them out. */
 public final class RedisIndexes {
 
+    private static final int MAX_NAMES = 10;
+
     private RedisIndexes() {}
+
+    /**
+     * The warning for an import from a server that has search indexes, or may have some. An import cannot copy them,
+     * because Redis has no command that returns a complete definition.
+     */
+    public static Optional<String> importWarning(RedisAddress server) throws IOException {
+        RedisReply reply;
+        try (var socket = RedisConnections.connect(server)) {
+            Resp.write(socket.getOutputStream(), IndexDefinitions.bytesOf(List.of("FT._LIST")));
+            reply = Resp.read(new BufferedInputStream(socket.getInputStream()));
+        }
+        String advice = ". Afterwards, create them with FT.CREATE, which needs a table with one partition";
+        if (reply.getKind() == RedisReply.Kind.ERROR) {
+            // A server without a query engine does not know the command, whatever the user's permissions are.
+            return Optional.of(reply.getText().toStringUtf8())
+                    .filter(error -> !error.contains("unknown command"))
+                    .map(error -> "search indexes are not imported, and " + server + " may have some (FT._LIST: "
+                            + error + ")" + advice);
+        }
+        int count = reply.getElementsCount();
+        String names = reply.getElementsList().stream()
+                .map(name -> "'" + TextFormat.escapeBytes(name.getText()) + "'")
+                .sorted()
+                .limit(MAX_NAMES)
+                .collect(Collectors.joining(", ", "", count > MAX_NAMES ? " and " + (count - MAX_NAMES) + " more" : ""));
+        return count == 0
+                ? Optional.empty()
+                : Optional.of("the search indexes of " + server + " are not imported: " + names + advice);
+    }
 
     /**
      * Sends the commands of {@link IndexDefinitions#read}. An index or alias that exists already is kept, so that an

@@ -93,20 +93,24 @@ class JsonTransferTest extends SingleNodeFixture {
     }
 
     @Test
-    void anImportCopiesDocumentsFromKvrocks() throws IOException {
+    void anImportCopiesDocumentsFromKvrocksAndNamesItsIndexes() throws IOException {
         try (var kvrocks = RealRedis.startKvrocks(directory)) {
             kvrocks.client().call("JSON.SET", "small", "$", "{\"a\":[1.5,null],\"b\":\"x\"}");
             kvrocks.client().call("JSON.SET", "large", "$", numbers(60_000));
             kvrocks.client().call("EXPIRE", "large", "3600");
+            assertThat(kvrocks.client().call("FT.CREATE books ON JSON PREFIX 1 book: SCHEMA year NUMERIC".split(" ")))
+                    .isEqualTo("OK");
             kvrocks.client().call("DBSIZE", "SCAN");
             Await.until(
                     "Kvrocks has counted its keys",
                     () -> kvrocks.client().call("DBSIZE").equals(2L));
             call("FLUSHDB");
 
-            run("import redis://127.0.0.1:" + kvrocks.address().getPort() + " --progress-file "
+            var result = shell.runLine("import redis://127.0.0.1:" + kvrocks.address().getPort() + " --progress-file "
                     + directory.resolve("progress"));
 
+            assertThat(result.status()).as(result.err()).isZero();
+            assertThat(result.err()).contains("search indexes", "are not imported: 'books'", "FT.CREATE");
             assertThat(content(redis)).hasSize(2).isEqualTo(content(kvrocks.client()));
         }
     }

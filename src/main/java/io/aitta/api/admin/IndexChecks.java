@@ -4,6 +4,9 @@ import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.NodeReport;
+import java.util.Collection;
 import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.v1.CheckVerdict;
 import java.util.Locale;
@@ -13,6 +16,20 @@ import java.util.function.BiConsumer;
 final class IndexChecks {
 
     private IndexChecks() {}
+
+    static boolean hasIndexes(String table, Collection<NodeReport> reports) {
+        return reports.stream()
+                .flatMap(report -> report.getIndexesMap().entrySet().stream())
+                .anyMatch(entry -> entry.getValue().getIndexes() > 0
+                        && PartitionId.parse(entry.getKey()).table().equals(table));
+    }
+
+    /** Explains a split that was accepted before an index was created, and that the orchestrator holds back. */
+    static String heldSplit(String table) {
+        return "cannot be split while it has search indexes. The requested split begins when the last index is"
+                + " dropped, and no index can be created after that. To keep the indexes, run 'aitta table split "
+                + table + " --cancel'";
+    }
 
     /** @param isPrimary all replicas fail to index the same keys, so only the primary's failures are reported */
     static void check(

@@ -15,6 +15,7 @@ import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.TestReports;
+import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.record.v1.PrimaryUsage;
 import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.BackupProblem;
@@ -179,6 +180,27 @@ class CheckServiceTest {
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its writes in slot 7")
                 .doesNotContain("secret");
+    }
+
+    @Test
+    void aSplitThatASearchIndexHoldsBackIsExplained() {
+        var table = view.current().table("users").orElseThrow();
+        view = TestViews.of(view.current().toBuilder().put(table.withPartitionsWanted(4)).preview());
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .extracting(CheckFinding::getMessage)
+                .contains("table users is being split: 3 of 4 partitions");
+
+        nodes.report(
+                new NodeId("n002"),
+                report -> report.putIndexes(
+                        new PartitionId("users", 1, 0).toString(),
+                        IndexesReport.newBuilder().setIndexes(1).setReady(true).build()));
+
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .extracting(CheckFinding::getMessage)
+                .singleElement()
+                .asString()
+                .contains("cannot be split while it has search indexes", "aitta table split users --cancel");
     }
 
     @Test

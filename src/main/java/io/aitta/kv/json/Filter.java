@@ -80,15 +80,16 @@ interface Filter {
 
     static Filter matches(Term subject, Term pattern) {
         if (pattern instanceof Constant constant && constant.value().type() == Type.STRING) {
-            var regex = Regex.compile(constant.value().asString());
-            return (current, root) -> subject.anyValue(current, root, regex::isFoundIn);
+            // Only checks the expression. A path does not keep the program, which may be thousands of times its size.
+            String source = constant.value().asString();
+            Regex.compile(source);
+            return (current, root) -> subject.anyValue(current, root, root.budget().regex(source)::isFoundIn);
         }
         return (current, root) -> pattern.anyValue(current, root, text -> {
             if (text.type() != Type.STRING) {
                 return false;
             }
-            root.budget().scan(Regex.COMPILATION_COST);
-            return subject.anyValue(current, root, Regex.compile(text.asString())::isFoundIn);
+            return subject.anyValue(current, root, root.budget().regex(text.asString())::isFoundIn);
         });
     }
 

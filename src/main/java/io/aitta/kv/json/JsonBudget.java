@@ -1,6 +1,8 @@
 package io.aitta.kv.json;
 
 import io.aitta.kv.space.KeySpace;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.LongConsumer;
 
 /**
@@ -17,8 +19,13 @@ public final class JsonBudget {
     /** Replacing a document of the maximum size, a quarter of a request, takes about half of this many requests. */
     private static final int MEMORY_FACTOR = 3;
 
+    /** The heap for compiled regular expressions, beyond which all of them are forgotten. */
+    private static final int MAX_REGEX_BYTES = 4 << 20;
+
     private final Runnable checkTime;
     private final LongConsumer memory;
+    private final Map<String, Regex> regexes = new HashMap<>();
+    private int regexBytes;
     private int steps;
 
     /**
@@ -59,10 +66,25 @@ public final class JsonBudget {
 
     void scan(int bytes) {
         steps += 1 + bytes / BYTES_PER_STEP;
-        if (steps >= STEPS_PER_CHECK) {
-            steps = 0;
+        for (; steps >= STEPS_PER_CHECK; steps -= STEPS_PER_CHECK) {
             checkTime.run();
         }
+    }
+
+    /** Compiles a regular expression, unless this request has done so recently. */
+    Regex regex(String source) {
+        var regex = regexes.get(source);
+        if (regex == null) {
+            regex = Regex.compile(source);
+            scan(regex.heapBytes);
+            if (regexBytes + regex.heapBytes > MAX_REGEX_BYTES) {
+                regexes.clear();
+                regexBytes = 0;
+            }
+            regexes.put(source, regex);
+            regexBytes += regex.heapBytes;
+        }
+        return regex;
     }
 
     void hold(long bytes) {

@@ -18,6 +18,9 @@ public final class JsonPath {
     /** In characters. The receiving node parses a path on a thread of its port, without a time limit. */
     public static final int MAX_LENGTH = 64 << 10;
 
+    /** An estimate of the most heap that a parsed path takes for each character of its text. */
+    public static final int BYTES_PER_CHARACTER = 64;
+
     /** The heap size of a match in a list. */
     private static final int MATCH_BYTES = 32;
 

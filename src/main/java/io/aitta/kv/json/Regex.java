@@ -11,8 +11,10 @@ import java.util.ArrayDeque;
  * whereas those of Redis are Unicode, so this class rewrites them. An instance is immutable.
  */
 final class Regex {
-    /** What a compilation is charged, as bytes that are scanned. */
-    static final int COMPILATION_COST = 16 << 10;
+    // Generous estimates of a program's heap: for any program, for each item, and for the table of a Unicode class.
+    private static final int BASE_BYTES = 16 << 10;
+    private static final int ITEM_BYTES = 128;
+    private static final int CLASS_BYTES = 8 << 10;
 
     private static final int MAX_LENGTH = 1_000;
 
@@ -26,7 +28,11 @@ final class Regex {
     /** Whether the expression has an escape that RE2/J knows only for ASCII, and that cannot be rewritten. */
     private final boolean needsAscii;
 
-    private Regex(Pattern pattern, boolean needsAscii) {
+    /** An estimate, which is also what the compilation is charged, as bytes that are scanned. */
+    final int heapBytes;
+
+    private Regex(Pattern pattern, boolean needsAscii, int heapBytes) {
+        this.heapBytes = heapBytes;
         this.pattern = pattern;
         this.needsAscii = needsAscii;
     }
@@ -38,7 +44,8 @@ final class Regex {
         }
         var translation = new Translation(source);
         try {
-            return new Regex(Pattern.compile(translation.run()), translation.needsAscii);
+            var pattern = Pattern.compile(translation.run());
+            return new Regex(pattern, translation.needsAscii, translation.heapBytes);
         } catch (PatternSyntaxException e) {
             throw new JsonException.Limit("the regular expression is not supported: " + e.getDescription());
         }
@@ -91,6 +98,7 @@ final class Regex {
         private final StringBuilder out = new StringBuilder();
         private int at;
         private boolean needsAscii;
+        private int heapBytes = BASE_BYTES;
 
         Translation(String source) {
             this.source = source;
@@ -120,6 +128,7 @@ final class Regex {
                     throw tooLarge();
                 }
             }
+            heapBytes += ITEM_BYTES * (int) length;
             return out.toString();
         }
 
@@ -163,6 +172,7 @@ final class Regex {
                         case 'w', 'W' -> "\\p{L}\\p{M}\\p{Nd}\\p{Nl}\\p{Pc}";
                         default -> "";
                     };
+            heapBytes += members.isEmpty() && "pP".indexOf(letter) < 0 ? 0 : CLASS_BYTES;
             boolean isNegated = Character.isUpperCase(letter);
             if (members.isEmpty() || isNegated && isInClass && letter != 'D') {
                 needsAscii |= "bBSW".indexOf(letter) >= 0;

@@ -117,6 +117,20 @@ class JsonCommandsTest {
         assertThat(redis.call("json.del k $" + "..*".repeat(10))).asString().contains("bytes of memory");
     }
 
+    /** A path that kept its programs would take thousands of times its size, and a request may have many paths. */
+    @Test
+    void aRequestCompilesARegularExpressionItselfAndOnlyOnce() {
+        var path = JsonPath.parse("$[?@=~'^a|b{999}c{900}']");
+        int[] checks = {0};
+        var budget = new JsonBudget(() -> checks[0]++, bytes -> {});
+        var root = JsonValue.ofCanonical(ByteString.copyFromUtf8("[\"a\",\"x\",\"ab\"]"), budget);
+        assertThat(path.select(root)).hasSize(2);
+        int forCompiling = checks[0];
+        assertThat(forCompiling).isGreaterThan(2);
+        assertThat(path.select(root)).hasSize(2);
+        assertThat(checks[0]).isLessThanOrEqualTo(forCompiling + 1);
+    }
+
     @Test
     void aPathThatSelectsNothingStillMeetsTheTimeLimit() {
         String nested = "[".repeat(100) + '"' + "a".repeat(200_000) + '"' + "]".repeat(100);

@@ -51,6 +51,9 @@ public final class Documents {
         var field = view.schema().field(name).orElse(null);
         String identifier = field == null ? name : field.identifier();
         if (view.schema().isJson()) {
+            // A parsed path has objects for each selector, and a command may have a thousand paths.
+            budget.checkTime();
+            budget.hold((long) JsonPath.BYTES_PER_CHARACTER * identifier.length());
             return identifier.startsWith("$") || field != null
                     ? jsonColumn(JsonPath.parse(identifier), isVerbatim)
                     : row -> null;

@@ -44,6 +44,15 @@ public final class IndexCommands {
 
     private static final int MAX_DEFINITION_BYTES = 256 << 10;
 
+    /**
+     * For all indexes and aliases of a table. Without a limit, definitions could fill the heap, and do so again after
+     * every restart. Parsed, they usually take ten times their size, and at worst about fifty times.
+     */
+    private static final int MAX_TABLE_BYTES = 4 << 20;
+
+    /** What an index or alias counts toward {@link #MAX_TABLE_BYTES}, besides its words. */
+    private static final int ROW_BYTES = 256;
+
     private IndexCommands() {}
 
     public static void register(Registry registry) {
@@ -116,7 +125,26 @@ public final class IndexCommands {
     }
 
     private static void define(KeySpace keys, ByteString name, List<ByteString> arguments) {
-        write(keys, Kind.INDEX.row(name), StoredIndex.newBuilder().addAllArguments(arguments));
+        define(keys, Kind.INDEX, name, StoredIndex.newBuilder().addAllArguments(arguments));
+    }
+
+    private static void define(KeySpace keys, Kind kind, ByteString name, StoredIndex.Builder value) {
+        long[] bytes = {ROW_BYTES + bytesOf(command(kind, name, value.build()))};
+        forEachDefinition(
+                keys.rows(), other -> bytes[0] += other.get(1).equals(name) ? 0 : ROW_BYTES + bytesOf(other));
+        if (bytes[0] > MAX_TABLE_BYTES) {
+            throw RedisException.limit("the definitions of the table's indexes and aliases would exceed "
+                    + (MAX_TABLE_BYTES >> 20) + " MiB; drop unused indexes, or let one index serve several prefixes");
+        }
+        write(keys, kind.row(name), value);
+    }
+
+    private static long bytesOf(List<ByteString> words) {
+        long bytes = 0;
+        for (var word : words) {
+            bytes += word.size() + 2;
+        }
+        return bytes;
     }
 
     private static boolean hasOption(Invocation call, String option) {
@@ -181,7 +209,7 @@ public final class IndexCommands {
             } else if (!replaces && resolve(keys, alias).isPresent()) {
                 throw new RedisException("Alias already exists");
             }
-            write(keys, Kind.ALIAS.row(alias), StoredIndex.newBuilder().setAliasOf(index));
+            define(keys, Kind.ALIAS, alias, StoredIndex.newBuilder().setAliasOf(index));
             return Replies.OK;
         };
     }
@@ -278,7 +306,7 @@ public final class IndexCommands {
     }
 
     private static List<ByteString> checked(List<ByteString> arguments) {
-        if (arguments.stream().mapToLong(word -> word.size() + 2).sum() > MAX_DEFINITION_BYTES) {
+        if (bytesOf(arguments) > MAX_DEFINITION_BYTES) {
             throw RedisException.tooLarge("definition of an index", MAX_DEFINITION_BYTES);
         }
         JsonFields.checkPaths(SchemaParser.parse(arguments));

@@ -113,6 +113,18 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
+    void theDefinitionsOfATableCannotFillTheHeap() {
+        String definition = " STOPWORDS 1 " + "x".repeat(250_000) + " SCHEMA t TAG";
+        for (int i = 0; i < 16; i++) {
+            assertThat(call("FT.CREATE i" + i + definition)).isEqualTo("OK");
+        }
+        assertThat(call("FT.CREATE more" + definition)).asString().contains("would exceed 4 MiB");
+        assertThat(call("FT.ALTER i0 SCHEMA ADD n NUMERIC")).isEqualTo("OK");
+        call("FT.DROPINDEX i0");
+        assertThat(call("FT.CREATE more" + definition)).isEqualTo("OK");
+    }
+
+    @Test
     void errorsHaveTheTextsThatLibrariesMatch() {
         for (int indexes = 0; indexes < 2; indexes++) {
             assertThat(call("FT.INFO none")).isEqualTo("-Unknown index name");

@@ -34,7 +34,6 @@ import io.aitta.proto.v1.ExecuteResponse;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ResponseHeader;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -95,7 +94,7 @@ public record RedisCalls(
     private static String name(ExecuteRequest request) {
         return request.getArgumentsCount() == 0
                 ? ""
-                : request.getArguments(0).toStringUtf8().toLowerCase(Locale.ROOT);
+                : Ascii.toLowerCase(request.getArguments(0).toStringUtf8());
     }
 
     private static List<ByteString> arguments(ExecuteRequest request) {

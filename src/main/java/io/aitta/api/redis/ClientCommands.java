@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import com.google.common.base.Ascii;
 import io.aitta.api.redis.RedisQueries.Call;
 import io.aitta.api.redis.push.Subscription;
 import io.aitta.common.NumberedDatabases;
@@ -10,7 +11,6 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.security.Role;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -84,7 +84,7 @@ public final class ClientCommands {
         String value = printable(
                 request,
                 3,
-                "ERR " + request.text(2).toLowerCase(Locale.ROOT)
+                "ERR " + Ascii.toLowerCase(request.text(2))
                         + " cannot contain spaces, newlines or special characters.");
         switch (request.word(2)) {
             case "LIB-NAME" -> request.client.library = value;

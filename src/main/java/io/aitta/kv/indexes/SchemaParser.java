@@ -1,12 +1,12 @@
 package io.aitta.kv.indexes;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.indexes.Schema.KeyType;
 import io.aitta.kv.redis.RedisException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -72,7 +72,7 @@ public final class SchemaParser {
 
     private void option() {
         String written = words.text("FT.CREATE");
-        String option = written.toUpperCase(Locale.ROOT);
+        String option = Ascii.toUpperCase(written);
         switch (option) {
             case "ON" -> keyType = keyType();
             case "PREFIX" -> prefixes = words.counted(option);
@@ -80,7 +80,7 @@ public final class SchemaParser {
             case "SCORE" -> score = words.number(option, 0, 1);
             case "STOPWORDS" ->
                 stopWords = words.counted(option).stream()
-                        .map(word -> word.toStringUtf8().toLowerCase(Locale.ROOT))
+                        .map(word -> LetterCase.lower(word.toStringUtf8()))
                         .collect(Collectors.toUnmodifiableSet());
             // Every index can take more TEXT fields, and none stores offsets for highlighting.
             case "MAXTEXTFIELDS", "NOHL" -> {}
@@ -102,7 +102,7 @@ public final class SchemaParser {
     }
 
     private String language() {
-        String name = words.text("LANGUAGE").toLowerCase(Locale.ROOT);
+        String name = Ascii.toLowerCase(words.text("LANGUAGE"));
         if (name.equals("chinese")) {
             throw Words.unsupported("LANGUAGE chinese", "separate the words with spaces, and use NOSTEM");
         } else if (!Schema.LANGUAGES.contains(name)) {

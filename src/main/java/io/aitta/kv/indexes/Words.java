@@ -1,11 +1,11 @@
 package io.aitta.kv.indexes;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Locale;
 
 /** Reads the arguments of FT.CREATE from left to right. Methods throw {@link RedisException} with Redis's texts. */
 final class Words {
@@ -113,6 +113,6 @@ final class Words {
     }
 
     private static String upperCase(ByteString word) {
-        return word.toString(StandardCharsets.ISO_8859_1).toUpperCase(Locale.ROOT);
+        return Ascii.toUpperCase(word.toString(StandardCharsets.ISO_8859_1));
     }
 }

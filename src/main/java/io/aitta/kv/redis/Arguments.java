@@ -1,5 +1,6 @@
 package io.aitta.kv.redis;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -35,7 +36,7 @@ public class Arguments {
 
     /** Returns an argument in upper case, for matching option names. */
     public String word(int position) {
-        return bytes(position).toString(StandardCharsets.ISO_8859_1).toUpperCase(Locale.ROOT);
+        return Ascii.toUpperCase(bytes(position).toString(StandardCharsets.ISO_8859_1));
     }
 
     /** Returns whether the option at {@code position} is followed by an argument. */
@@ -140,7 +141,7 @@ public class Arguments {
     }
 
     public RedisException wrongSubcommandArity() {
-        return RedisException.wrongArity(name + "|" + text(1).toLowerCase(Locale.ROOT));
+        return RedisException.wrongArity(name + "|" + Ascii.toLowerCase(text(1)));
     }
 
     public RedisException unknownSubcommand() {

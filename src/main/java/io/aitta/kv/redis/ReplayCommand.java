@@ -2,6 +2,7 @@ package io.aitta.kv.redis;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -14,7 +15,6 @@ import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
@@ -189,7 +189,7 @@ public final class ReplayCommand {
     }
 
     private static RedisCommand commandOf(List<ByteString> arguments) {
-        String name = arguments.get(0).toStringUtf8().toLowerCase(Locale.ROOT);
+        String name = Ascii.toLowerCase(arguments.get(0).toStringUtf8());
         return RedisCommand.newBuilder()
                 .addAllArguments(arguments)
                 .setArguments(0, ByteString.copyFromUtf8(name))

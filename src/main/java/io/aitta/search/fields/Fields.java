@@ -1,12 +1,12 @@
 package io.aitta.search.fields;
 
+import io.aitta.kv.indexes.LetterCase;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.indexes.SchemaField.Flag;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import java.util.Locale;
 import org.apache.lucene.document.NumericDocValuesField;
 import org.apache.lucene.index.IndexWriter;
 import org.apache.lucene.index.Term;
@@ -95,7 +95,7 @@ public final class Fields {
     /** Bytes that are not UTF-8 have no case, and stay as they are. */
     private static byte[] lowerCase(ByteString text) {
         return text.isValidUtf8()
-                ? text.toStringUtf8().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8)
+                ? LetterCase.lower(text.toStringUtf8()).getBytes(StandardCharsets.UTF_8)
                 : text.toByteArray();
     }
 }

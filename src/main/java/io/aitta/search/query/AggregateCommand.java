@@ -1,5 +1,6 @@
 package io.aitta.search.query;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
@@ -16,7 +17,6 @@ import io.aitta.search.query.rows.Stage;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -123,7 +123,7 @@ final class AggregateCommand {
 
     private static String defaultName(String function, List<String> arguments) {
         String joined = arguments.stream().map(Property::withoutAt).collect(Collectors.joining(","));
-        return ("__generated_alias" + function + joined).toLowerCase(Locale.ROOT);
+        return Ascii.toLowerCase("__generated_alias" + function + joined);
     }
 
     private void readSortBy(Options options) {

@@ -1,5 +1,6 @@
 package io.aitta.search.query;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.indexes.Schema;
 import io.aitta.kv.indexes.SchemaField;
@@ -18,7 +19,6 @@ import io.aitta.search.query.syntax.QueryParser;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -121,14 +121,14 @@ final class Selection {
     }
 
     private void readLanguage(String name) {
-        language = name.toLowerCase(Locale.ROOT);
+        language = Ascii.toLowerCase(name);
         if (!Schema.LANGUAGES.contains(language)) {
             throw new RedisException("No such language");
         }
     }
 
     private void readScorer(String name) {
-        scorer = switch (name.toUpperCase(Locale.ROOT)) {
+        scorer = switch (Ascii.toUpperCase(name)) {
             case "BM25STD" -> Scorer.BM25STD;
             case "DOCSCORE" -> Scorer.DOCSCORE;
             default -> throw Options.unsupported("SCORER " + name, "use BM25STD, the default, or DOCSCORE");

@@ -1,6 +1,6 @@
 package io.aitta.search.text;
 
-import java.util.Locale;
+import io.aitta.kv.indexes.LetterCase;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +26,7 @@ public final class Tokenizer {
 
     /** The form in which a word is indexed and searched. */
     public static String normalize(String word) {
-        return word.toLowerCase(Locale.ROOT);
+        return LetterCase.lower(word);
     }
 
     /** Returns the next word, or null at the end of the text. */

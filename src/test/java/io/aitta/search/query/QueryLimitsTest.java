@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** A query at a limit is an error, and never has a part of its result. */
 class QueryLimitsTest {
@@ -91,6 +92,30 @@ class QueryLimitsTest {
             rows += ((List<?>) page.get(0)).size() - 1;
         }
         assertThat(rows + ((List<?>) page.get(0)).size() - 1).isEqualTo(DOCUMENTS);
+    }
+
+    @Test
+    void thePathsOfAQueryCountTowardItsMemory() {
+        var json = new SearchFixture("ON JSON SCHEMA $.n AS n NUMERIC").write("JSON.SET", "k", "$", "{\"n\":1}");
+        json.budgets = () -> new QueryBudget(() -> 0, 1, new WorkMemory(Long.MAX_VALUE).claim(), 1 << 20, 1 << 20);
+        assertThat(json.search("*", "RETURN 100 " + joined(100, " ", i -> "$.n" + i + ".a".repeat(1000))))
+                .asString()
+                .startsWith("-ERR the query needs more than");
+    }
+
+    /** With String's own case conversion, each of these steps takes minutes. */
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void lettersWithSpecialCaseRulesTakeLinearTime() {
+        var index = new SearchFixture("ON HASH SCHEMA text TEXT tag TAG SORTABLE");
+        String word = "İΣß".repeat(80_000);
+        index.write("HSET", "long", "text", word, "tag", word).write("HSET", "road", "text", "ΟΔΟΣΤΡΩΜΑ");
+        assertThat(index.keys("ΟΔΟΣ*")).containsExactly("road");
+        assertThat(index.keys("@tag:{$t}", "PARAMS", 2, "t", word)).containsExactly("long");
+        assertThat(index.aggregate("-ΟΔΟΣ*", "APPLY strlen(upper(@tag)) AS n GROUPBY 1 @n"))
+                .hasToString("[1, [n, 560000]]");
+        // Options are read as Latin-1, in which the first byte of this character is a sharp s.
+        assertThat(index.search("*", "", "\u07df".repeat(1_000_000))).asString().startsWith("-Unknown argument");
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.aitta.api.redis.commands;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.Command;
 import io.aitta.api.redis.Plan;
@@ -20,7 +21,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
@@ -45,7 +45,7 @@ public final class ServerCommands {
             case "LIST" -> names(request, commands);
             case "INFO" ->
                 Reply.array(request.from(2).stream()
-                        .map(name -> commands.find(name.toStringUtf8().toLowerCase(Locale.ROOT))
+                        .map(name -> commands.find(Ascii.toLowerCase(name.toStringUtf8()))
                                 .map(command -> Reply.lazy(() -> described(command)))
                                 .orElse(Reply.NIL_ARRAY))
                         .toList());
@@ -69,7 +69,7 @@ public final class ServerCommands {
             throw request.wrongSubcommandArity();
         }
         var arguments = request.from(2).stream().map(ByteString::toByteArray).toList();
-        var command = commands.find(request.text(2).toLowerCase(Locale.ROOT))
+        var command = commands.find(Ascii.toLowerCase(request.text(2)))
                 .orElseThrow(() -> new RedisException("ERR Invalid command specified"));
         var inner = new Request(command, request.client, request.services, arguments);
         if (!command.takes(inner.size())) {
@@ -128,7 +128,7 @@ public final class ServerCommands {
                 // Compile one pattern at a time, because a compiled pattern is 80 times as large as its text.
                 var names = request.from(2).stream()
                         .map(pattern -> new Glob(
-                                pattern.toStringUtf8().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8)))
+                                Ascii.toLowerCase(pattern.toStringUtf8()).getBytes(StandardCharsets.UTF_8)))
                         .flatMap(pattern -> settings.keySet().stream()
                                 .filter(name -> pattern.matches(name.getBytes(StandardCharsets.UTF_8))))
                         .collect(Collectors.toSet());
@@ -161,7 +161,7 @@ public final class ServerCommands {
         Plan plan = Reply.OK;
         var changes = new ArrayList<Runnable>();
         for (int i = 2; i < request.size(); i += 2) {
-            String name = request.text(i).toLowerCase(Locale.ROOT);
+            String name = Ascii.toLowerCase(request.text(i));
             if (name.equals(KeyspaceEvents.SETTING)) {
                 plan = setKeyspaceEvents(request, request.text(i + 1));
             } else if (name.equals(SLOW_THRESHOLD) || name.equals(SLOW_CAPACITY)) {

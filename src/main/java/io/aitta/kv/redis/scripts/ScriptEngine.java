@@ -1,5 +1,6 @@
 package io.aitta.kv.redis.scripts;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
@@ -18,7 +19,6 @@ import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayDeque;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -223,13 +223,13 @@ final class ScriptEngine {
             command.addArguments(
                     i > 1
                             ? argument
-                            : ByteString.copyFromUtf8(argument.toStringUtf8().toLowerCase(Locale.ROOT)));
+                            : ByteString.copyFromUtf8(Ascii.toLowerCase(argument.toStringUtf8())));
         }
         return command.build();
     }
 
     private int checkPermission(LuaStack stack) {
-        var name = ByteString.copyFromUtf8(stack.string(1).toLowerCase(Locale.ROOT));
+        var name = ByteString.copyFromUtf8(Ascii.toLowerCase(stack.string(1)));
         var command = call().find(RedisCommand.newBuilder().addArguments(name).build());
         return command == null
                 ? raise(stack, "Invalid command passed to redis.acl_check_cmd()")

@@ -1,11 +1,11 @@
 package io.aitta.search.query.rows;
 
+import com.google.common.base.Ascii;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.search.query.syntax.Decimals;
 import io.aitta.search.text.Tokenizer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.DoubleBinaryOperator;
 import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
@@ -108,7 +108,7 @@ final class ExpressionParser {
         }
         String name = name();
         if (accept("(")) {
-            return Functions.call(name.toLowerCase(Locale.ROOT), arguments(), scratch);
+            return Functions.call(Ascii.toLowerCase(name), arguments(), scratch);
         } else if (name.equalsIgnoreCase("null")) {
             return constant(Value.NULL);
         }

@@ -1,5 +1,6 @@
 package io.aitta.search.query.rows;
 
+import io.aitta.kv.indexes.LetterCase;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.search.query.syntax.Circles;
@@ -11,7 +12,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.DoubleUnaryOperator;
 import java.util.function.Function;
@@ -67,8 +67,8 @@ final class Functions {
         math("sqrt", Math::sqrt);
         math("log", Math::log);
         math("log2", Functions::log2);
-        changeCase("lower", text -> text.toLowerCase(Locale.ROOT));
-        changeCase("upper", text -> text.toUpperCase(Locale.ROOT));
+        changeCase("lower", LetterCase::lower);
+        changeCase("upper", LetterCase::upper);
         define("strlen", 1, 1, call -> Value.of(call.bytes(0).size()));
         define("startswith", 2, 2, call -> Value.of(call.bytes(0).startsWith(call.bytes(1))));
         define("contains", 2, 2, Functions::contains);

@@ -1,12 +1,12 @@
 package io.aitta.search.query.rows;
 
+import com.google.common.base.Ascii;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.search.fields.QueryBudget;
 import io.aitta.search.query.syntax.Decimals;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
@@ -34,7 +34,7 @@ final class Reducers {
     private final QueryBudget budget;
 
     private Reducers(String function, List<String> arguments, Columns columns, QueryBudget budget) {
-        this.function = function.toUpperCase(Locale.ROOT);
+        this.function = Ascii.toUpperCase(function);
         this.arguments = arguments;
         this.columns = columns;
         this.budget = budget;

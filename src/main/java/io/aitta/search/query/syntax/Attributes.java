@@ -1,12 +1,12 @@
 package io.aitta.search.query.syntax;
 
+import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.indexes.VectorOptions.Algorithm;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.search.query.syntax.Node.Proximity;
 import java.util.LinkedHashMap;
-import java.util.Locale;
 import java.util.Map;
 
 /**
@@ -40,7 +40,7 @@ final class Attributes {
     }
 
     void put(String name, String value) {
-        if (values.put(name.toLowerCase(Locale.ROOT), value) != null) {
+        if (values.put(Ascii.toLowerCase(name), value) != null) {
             throw new RedisException("Error parsing query attributes: " + name + " was specified twice");
         }
     }
@@ -96,7 +96,7 @@ final class Attributes {
 
     private boolean flag(String name) {
         String text = values.remove(name);
-        return switch (text == null ? "false" : text.toLowerCase(Locale.ROOT)) {
+        return switch (text == null ? "false" : Ascii.toLowerCase(text)) {
             case "true", "1" -> true;
             case "false", "0" -> false;
             default -> throw invalid(name, String.valueOf(text));

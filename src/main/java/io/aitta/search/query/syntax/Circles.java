@@ -1,8 +1,8 @@
 package io.aitta.search.query.syntax;
 
+import com.google.common.base.Ascii;
 import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.redis.RedisException;
-import java.util.Locale;
 
 /** Checks the arguments of a geographic filter. */
 public final class Circles {
@@ -14,7 +14,7 @@ public final class Circles {
 
     public static Node.Circle of(SchemaField field, double longitude, double latitude, double radius, String unit) {
         double unitMeters =
-                switch (unit.toLowerCase(Locale.ROOT)) {
+                switch (Ascii.toLowerCase(unit)) {
                     case "m" -> 1;
                     case "km" -> 1000;
                     case "mi" -> 1609.34;

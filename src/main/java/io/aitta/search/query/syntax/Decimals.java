@@ -1,9 +1,9 @@
 package io.aitta.search.query.syntax;
 
+import com.google.common.base.Ascii;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.math.RoundingMode;
-import java.util.Locale;
 import java.util.regex.Pattern;
 
 /** Reads and prints numbers as Redis's query engine does. */
@@ -18,7 +18,7 @@ public final class Decimals {
         if (DECIMAL.matcher(text).matches()) {
             return Double.parseDouble(text);
         }
-        return switch (text.toLowerCase(Locale.ROOT)) {
+        return switch (Ascii.toLowerCase(text)) {
             case "inf", "+inf", "infinity", "+infinity" -> Double.POSITIVE_INFINITY;
             case "-inf", "-infinity" -> Double.NEGATIVE_INFINITY;
             default -> Double.NaN;

@@ -72,8 +72,18 @@ public final class Fields {
 
     /** The doc value by which a TAG or TEXT is sorted: the whole first value, in lower case unless UNF applies. */
     public static BytesRef sortKey(SchemaField field, ByteString value) {
+        return term(sortValue(field, value));
+    }
+
+    /** Like {@link #sortKey}, but never shortened. */
+    public static byte[] sortValue(SchemaField field, ByteString value) {
         boolean keepsCase = field.has(Flag.UNF) || field.has(Flag.CASESENSITIVE);
-        return term(keepsCase ? value.toByteArray() : lowerCase(value));
+        return keepsCase ? value.toByteArray() : lowerCase(value);
+    }
+
+    /** Whether {@link #term} has replaced the end of a term or sort key by a hash. */
+    public static boolean isShortened(ByteString term) {
+        return term.size() == IndexWriter.MAX_TERM_LENGTH;
     }
 
     /** Matches the documents that have not expired at a time. */

@@ -109,14 +109,15 @@ public final class Documents {
     private static @Nullable Value sortKey(SchemaField field, Row row, Column stored) {
         if (row.hit().isCurrent()) {
             var key = row.hit().sortKey(field);
-            return key == null ? null : Value.of(key);
+            if (key == null || !Fields.isShortened(key)) {
+                return key == null ? null : Value.of(key);
+            }
         }
         var value = stored.get(row);
         if (!(value instanceof Value.Text text)) {
             return value;
         }
-        var key = Fields.sortKey(field, text.bytes());
-        return Value.of(ByteString.copyFrom(key.bytes, key.offset, key.length));
+        return Value.of(ByteString.copyFrom(Fields.sortValue(field, text.bytes())));
     }
 
     private Column jsonColumn(JsonPath path, boolean isVerbatim) {

@@ -607,12 +607,14 @@ final class CheckRules {
 
     /** Reports splits that are in progress or advisable. The verdict stays healthy, because no data is at risk. */
     private void splits(TableInfo table) {
-        boolean hasIndexes = IndexChecks.hasIndexes(table.name(), cluster.reports().nodes().values());
+        boolean hasIndexes =
+                IndexChecks.hasIndexes(table.name(), cluster.reports().nodes().values());
         if (table.awaitsSplits()) {
             String state = hasIndexes
                     ? IndexChecks.heldSplit(table.name())
                     : "is being split: " + table.partitions() + " of " + table.partitionsWanted() + " partitions";
-            add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + state).setTable(table.name());
+            add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, "table " + table.name() + " " + state)
+                    .setTable(table.name());
         }
         for (PartitionInfo partition : cluster.topology().groupsOf(table.name())) {
             partition

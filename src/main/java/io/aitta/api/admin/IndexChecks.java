@@ -5,10 +5,10 @@ import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.proto.record.v1.NodeReport;
-import java.util.Collection;
 import io.aitta.proto.record.v1.IndexesReport;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.CheckVerdict;
+import java.util.Collection;
 import java.util.Locale;
 import java.util.function.BiConsumer;
 

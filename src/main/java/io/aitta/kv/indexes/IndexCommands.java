@@ -130,8 +130,7 @@ public final class IndexCommands {
 
     private static void define(KeySpace keys, Kind kind, ByteString name, StoredIndex.Builder value) {
         long[] bytes = {ROW_BYTES + bytesOf(command(kind, name, value.build()))};
-        forEachDefinition(
-                keys.rows(), other -> bytes[0] += other.get(1).equals(name) ? 0 : ROW_BYTES + bytesOf(other));
+        forEachDefinition(keys.rows(), other -> bytes[0] += other.get(1).equals(name) ? 0 : ROW_BYTES + bytesOf(other));
         if (bytes[0] > MAX_TABLE_BYTES) {
             throw RedisException.limit("the definitions of the table's indexes and aliases would exceed "
                     + (MAX_TABLE_BYTES >> 20) + " MiB; drop unused indexes, or let one index serve several prefixes");

@@ -17,7 +17,8 @@ public final class LetterCase {
 
     public static String upper(String text) {
         var upper = new StringBuilder(text.length());
-        text.codePoints().forEach(letter -> upper.append(Character.toString(letter).toUpperCase(Locale.ROOT)));
+        text.codePoints()
+                .forEach(letter -> upper.append(Character.toString(letter).toUpperCase(Locale.ROOT)));
         return upper.toString();
     }
 }

@@ -83,7 +83,8 @@ interface Filter {
             // Only checks the expression. A path does not keep the program, which may be thousands of times its size.
             String source = constant.value().asString();
             Regex.compile(source);
-            return (current, root) -> subject.anyValue(current, root, root.budget().regex(source)::isFoundIn);
+            return (current, root) ->
+                    subject.anyValue(current, root, root.budget().regex(source)::isFoundIn);
         }
         return (current, root) -> pattern.anyValue(current, root, text -> {
             if (text.type() != Type.STRING) {

@@ -1,8 +1,8 @@
 package io.aitta.search.fields;
 
-import io.aitta.kv.indexes.LetterCase;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.indexes.LetterCase;
 import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.indexes.SchemaField.Flag;
 import java.nio.charset.StandardCharsets;

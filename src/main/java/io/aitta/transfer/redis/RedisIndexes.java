@@ -5,6 +5,8 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.IndexDefinitions;
 import java.io.BufferedInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.Socket;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -23,8 +25,8 @@ public final class RedisIndexes {
     public static Optional<String> importWarning(RedisAddress server) throws IOException {
         RedisReply reply;
         try (var socket = RedisConnections.connect(server)) {
-            Resp.write(socket.getOutputStream(), IndexDefinitions.bytesOf(List.of("FT._LIST")));
-            reply = Resp.read(new BufferedInputStream(socket.getInputStream()));
+            // Redis has indexes only in database 0.
+            reply = call(socket, new BufferedInputStream(socket.getInputStream()), List.of("FT._LIST"));
         }
         String advice = ". Afterwards, create them with FT.CREATE, which needs a table with one partition";
         if (reply.getKind() == RedisReply.Kind.ERROR) {
@@ -39,7 +41,8 @@ public final class RedisIndexes {
                 .map(name -> "'" + TextFormat.escapeBytes(name.getText()) + "'")
                 .sorted()
                 .limit(MAX_NAMES)
-                .collect(Collectors.joining(", ", "", count > MAX_NAMES ? " and " + (count - MAX_NAMES) + " more" : ""));
+                .collect(
+                        Collectors.joining(", ", "", count > MAX_NAMES ? " and " + (count - MAX_NAMES) + " more" : ""));
         return count == 0
                 ? Optional.empty()
                 : Optional.of("the search indexes of " + server + " are not imported: " + names + advice);
@@ -56,10 +59,9 @@ public final class RedisIndexes {
             return;
         }
         try (var socket = RedisConnections.connect(server)) {
-            var in = new BufferedInputStream(socket.getInputStream());
+            var in = select(socket, server);
             for (var command : commands) {
-                Resp.write(socket.getOutputStream(), IndexDefinitions.bytesOf(command));
-                var reply = Resp.read(in);
+                var reply = call(socket, in, command);
                 String text = reply.getText().toStringUtf8();
                 if (reply.getKind() == RedisReply.Kind.ERROR && !text.contains("already exists")) {
                     throw new IOException("all keys are exported, but the search index or alias '" + command.get(1)
@@ -68,5 +70,23 @@ public final class RedisIndexes {
                 }
             }
         }
+    }
+
+    /** Selects the database of the address, and returns the stream of further replies. */
+    private static InputStream select(Socket socket, RedisAddress server) throws IOException {
+        var in = new BufferedInputStream(socket.getInputStream());
+        int database = server.database().orElse(0);
+        if (database != 0) {
+            var reply = call(socket, in, List.of("SELECT", Integer.toString(database)));
+            if (reply.getKind() == RedisReply.Kind.ERROR) {
+                throw new IOException(reply.getText().toStringUtf8());
+            }
+        }
+        return in;
+    }
+
+    private static RedisReply call(Socket socket, InputStream in, List<String> command) throws IOException {
+        Resp.write(socket.getOutputStream(), IndexDefinitions.bytesOf(command));
+        return Resp.read(in);
     }
 }

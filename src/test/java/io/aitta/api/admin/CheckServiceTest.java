@@ -185,7 +185,8 @@ class CheckServiceTest {
     @Test
     void aSplitThatASearchIndexHoldsBackIsExplained() {
         var table = view.current().table("users").orElseThrow();
-        view = TestViews.of(view.current().toBuilder().put(table.withPartitionsWanted(4)).preview());
+        view = TestViews.of(
+                view.current().toBuilder().put(table.withPartitionsWanted(4)).preview());
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
                 .extracting(CheckFinding::getMessage)
                 .contains("table users is being split: 3 of 4 partitions");

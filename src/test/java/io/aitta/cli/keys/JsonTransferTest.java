@@ -106,8 +106,8 @@ class JsonTransferTest extends SingleNodeFixture {
                     () -> kvrocks.client().call("DBSIZE").equals(2L));
             call("FLUSHDB");
 
-            var result = shell.runLine("import redis://127.0.0.1:" + kvrocks.address().getPort() + " --progress-file "
-                    + directory.resolve("progress"));
+            var result = shell.runLine("import redis://127.0.0.1:"
+                    + kvrocks.address().getPort() + " --progress-file " + directory.resolve("progress"));
 
             assertThat(result.status()).as(result.err()).isZero();
             assertThat(result.err()).contains("search indexes", "are not imported: 'books'", "FT.CREATE");
@@ -134,6 +134,21 @@ class JsonTransferTest extends SingleNodeFixture {
 
             assertThat(content(target)).hasSize(5).isEqualTo(content(redis));
         }
+    }
+
+    @Test
+    void anExportCreatesTheIndexesInTheDatabaseThatHasTheKeys() {
+        createTable("indexed", 1);
+        call("SELECT indexed");
+        call("FT.CREATE books ON JSON SCHEMA $.n AS n NUMERIC");
+        call("JSON.SET book $ {\"n\":1}");
+
+        run("-t indexed export redis://127.0.0.1:" + aitta.redisAddress().getPort() + "/5");
+
+        call("SELECT 5");
+        assertThat(call("FT.SEARCH books * NOCONTENT")).isEqualTo(List.of(1L, "book"));
+        call("SELECT 0");
+        assertThat(call("FT._LIST")).isEqualTo(List.of());
     }
 
     @Test

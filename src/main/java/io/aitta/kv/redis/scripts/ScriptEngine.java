@@ -221,9 +221,7 @@ final class ScriptEngine {
                 keys().hold(argument.size());
             }
             command.addArguments(
-                    i > 1
-                            ? argument
-                            : ByteString.copyFromUtf8(Ascii.toLowerCase(argument.toStringUtf8())));
+                    i > 1 ? argument : ByteString.copyFromUtf8(Ascii.toLowerCase(argument.toStringUtf8())));
         }
         return command.build();
     }

@@ -1,7 +1,7 @@
 package io.aitta.search.query.rows;
 
-import io.aitta.kv.indexes.LetterCase;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.indexes.LetterCase;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.search.query.syntax.Circles;
 import io.aitta.search.query.syntax.Decimals;

@@ -224,6 +224,20 @@ final class Cluster implements AutoCloseable {
                 .getKey());
     }
 
+    /** Waits until the first partition of a table has a primary, and returns its node. */
+    NodeProcess primaryOfTable(String table) {
+        var found = new ArrayList<String>();
+        Await.until(table + " has a primary", () -> {
+            topology().getPartitionsList().stream()
+                    .filter(partition -> partition.getTable().equals(table))
+                    .findFirst()
+                    .flatMap(Cluster::primaryOf)
+                    .ifPresent(found::add);
+            return !found.isEmpty();
+        });
+        return node(found.get(0));
+    }
+
     /** The number of primaries on a node, in all tables. */
     int primariesOn(NodeProcess node) {
         return (int) topology().getPartitionsList().stream()

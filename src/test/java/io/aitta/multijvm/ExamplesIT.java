@@ -169,8 +169,45 @@ class ExamplesIT {
         assertPrinted(run(command.toArray(String[]::new)), List.of("redlock", "rate-limiter-flexible", "bee-queue"));
     }
 
+    /** Each program writes and then searches in rounds, and exits with 1 if a result is wrong: see rounds.js. */
+    @Test
+    void redisOmAndLangGraphFindEveryWriteWhileThePrimaryIsKilled() throws IOException {
+        var libraries = installedByNpm(Path.of("src", "test", "resources", "json-libraries"));
+        var cluster = stage.cluster(Cluster.Plan.of(3));
+        var primary = cluster.primaryOfTable("default");
+        var survivor = cluster.allBut(primary).get(0);
+        String url = "redis://" + survivor.address + ":" + survivor.ports().redis();
+        try (var om = Program.of(dir, List.of("node", libraries + "/redis-om.js", url), Map.of());
+                var graph = Program.of(dir, List.of("node", libraries + "/langgraph.js", url), Map.of())) {
+            var programs = List.of(om, graph);
+            programs.forEach(ExamplesIT::awaitMoreRounds);
+            cluster.kill(primary);
+            programs.forEach(ExamplesIT::awaitMoreRounds);
+            for (var program : programs) {
+                var result = program.feed("").result();
+                assertThat(result.status()).as(result.err()).isZero();
+            }
+        }
+        List<String> vitest = List.of(
+                "node", libraries + "/node_modules/vitest/vitest.mjs", "run", "--globals", "--root", libraries.toString(), "--testTimeout=60000", "--hookTimeout=60000");
+        try (var suite = Program.of(dir, vitest, Map.of("REDIS_URL", url, "NO_COLOR", "1"))) {
+            var result = suite.feed("").result(Duration.ofMinutes(6));
+            assertThat(result.status()).as(result.out() + result.err()).isZero();
+            assertThat(result.out()).containsPattern("Tests +\\d{3} passed");
+        }
+    }
+
+    private static void awaitMoreRounds(Program program) {
+        long target = program.output().lines().count() + 10;
+        Await.until(
+                () -> "the program completes more rounds: " + program.errors(),
+                Duration.ofMinutes(2),
+                () -> !program.isAlive() || program.output().lines().count() >= target);
+        assertThat(program.isAlive()).as(program.errors()).isTrue();
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"examples/javascript", "examples/bullmq", "src/test/resources/redis-client"})
+    @ValueSource(strings = {"examples/javascript", "examples/bullmq", "src/test/resources/json-libraries", "src/test/resources/redis-client"})
     void lockFilesNameNoRegistry(String directory) throws IOException {
         assertThat(Files.readString(Path.of(directory, "package-lock.json")))
                 .contains("\"integrity\"")

@@ -127,7 +127,7 @@ final class Selection {
         }
     }
 
-    private void readScorer(String name) {
+    void readScorer(String name) {
         scorer = switch (Ascii.toUpperCase(name)) {
             case "BM25STD" -> Scorer.BM25STD;
             case "DOCSCORE" -> Scorer.DOCSCORE;

@@ -68,6 +68,7 @@ class AggregateCommandTest {
             LOAD 3 @__key AS k LIMIT 1 2 -> [12, [k, s11], [k, s10]]
             LOAD * FILTER @amount<2 APPLY @amount*2 AS amount -> [1, [amount, 2, city, Rome, items, a, b1]]
             ADDSCORES LIMIT 0 1 -> [12, [__score, 1]]
+            SCORER TFIDF GROUPBY 0 REDUCE COUNT 0 AS n -> [1, [n, 12]]
             LIMIT 0 0 -> [12]
             LOAD 1 @none APPLY @none AS x -> -Could not find the value for a parameter name, consider using EXISTS if applicable for none
             FILTER @none -> -Property `none` not loaded nor in pipeline

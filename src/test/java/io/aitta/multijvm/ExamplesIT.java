@@ -173,7 +173,7 @@ class ExamplesIT {
     @Test
     void redisOmAndLangGraphFindEveryWriteWhileThePrimaryIsKilled() throws IOException {
         var libraries = installedByNpm(Path.of("src", "test", "resources", "json-libraries"));
-        var cluster = stage.cluster(Cluster.Plan.of(3));
+        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         var primary = cluster.primaryOfTable("default");
         var survivor = cluster.allBut(primary).get(0);
         String url = "redis://" + survivor.address + ":" + survivor.ports().redis();
@@ -189,7 +189,14 @@ class ExamplesIT {
             }
         }
         List<String> vitest = List.of(
-                "node", libraries + "/node_modules/vitest/vitest.mjs", "run", "--globals", "--root", libraries.toString(), "--testTimeout=60000", "--hookTimeout=60000");
+                "node",
+                libraries + "/node_modules/vitest/vitest.mjs",
+                "run",
+                "--globals",
+                "--root",
+                libraries.toString(),
+                "--testTimeout=60000",
+                "--hookTimeout=60000");
         try (var suite = Program.of(dir, vitest, Map.of("REDIS_URL", url, "NO_COLOR", "1"))) {
             var result = suite.feed("").result(Duration.ofMinutes(6));
             assertThat(result.status()).as(result.out() + result.err()).isZero();
@@ -207,7 +214,13 @@ class ExamplesIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"examples/javascript", "examples/bullmq", "src/test/resources/json-libraries", "src/test/resources/redis-client"})
+    @ValueSource(
+            strings = {
+                "examples/javascript",
+                "examples/bullmq",
+                "src/test/resources/json-libraries",
+                "src/test/resources/redis-client"
+            })
     void lockFilesNameNoRegistry(String directory) throws IOException {
         assertThat(Files.readString(Path.of(directory, "package-lock.json")))
                 .contains("\"integrity\"")

@@ -1,6 +1,5 @@
 package io.aitta.transfer;
 
-import com.google.common.collect.Comparators;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.Comparator;
@@ -23,11 +22,11 @@ public final class Turns {
     private Turns() {}
 
     public static TurnNumber max(TurnNumber one, TurnNumber other) {
-        return Comparators.max(one, other, ORDER);
+        return ORDER.compare(one, other) >= 0 ? one : other;
     }
 
     public static TurnNumber min(TurnNumber one, TurnNumber other) {
-        return Comparators.min(one, other, ORDER);
+        return ORDER.compare(one, other) <= 0 ? one : other;
     }
 
     /** The lowest number above this one. */

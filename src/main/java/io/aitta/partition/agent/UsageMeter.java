@@ -180,8 +180,9 @@ public final class UsageMeter {
                 withIdleCore.add(node);
             }
         });
-        var shares = Maps.transformEntries(
-                straddling, (id, count) -> (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L)));
+        var shares = new HashMap<PartitionId, Double>();
+        straddling.forEach(
+                (id, count) -> shares.put(id, (double) count / Math.max(1, requests.getOrDefault(id.table(), 0L))));
         return new ClusterUsage(
                 new DiskCapacity(available, sizes), partitions, withIdleCore, shares, new IndexReadiness(unready));
     }

@@ -123,7 +123,7 @@ public final class Index<D extends Documents> {
     }
 
     private static long bytesOf(KeySpan span) {
-        return PENDING_BYTES + span.from().size() + span.to().size();
+        return (long) PENDING_BYTES + span.from().size() + span.to().size();
     }
 
     // ---- working ------------------------------------------------------------------------------------------------

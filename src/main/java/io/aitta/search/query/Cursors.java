@@ -100,7 +100,7 @@ final class Cursors {
     }
 
     static long heapBytes(ByteString row) {
-        return ROW_BYTES + row.size();
+        return (long) ROW_BYTES + row.size();
     }
 
     /** Returns the first page, and keeps the other rows. Each row is a serialized map of its properties. */

@@ -128,7 +128,7 @@ final class SearchCommand {
     /** Redis marks a number with {@code #}, and a string with {@code $}. A number that it loads with the whole hash is a string. */
     private RedisReply sortKey(@Nullable Column column, Row row) {
         var value = column == null ? null : column.get(row);
-        if (sortName == null || value == null || value == Value.NULL) {
+        if (sortName == null || value == null || value == Value.Null.INSTANCE) {
             return Replies.NIL;
         }
         boolean isLoaded = showsContent

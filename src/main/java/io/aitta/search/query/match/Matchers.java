@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.index.PostingsEnum;
 import org.apache.lucene.index.Term;
@@ -29,7 +28,7 @@ final class Matchers {
     private final Vocabulary vocabulary;
     private final Translator translator;
     private final Bm25 bm25;
-    private final Map<Node, Weight> weights = new IdentityHashMap<>();
+    private final IdentityHashMap<Node, Weight> weights = new IdentityHashMap<>();
 
     /** The number of the segment whose matchers hold {@link #heldBytes}. */
     private int heldSegment = -1;

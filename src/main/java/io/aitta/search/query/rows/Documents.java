@@ -153,7 +153,7 @@ public final class Documents {
 
     private static Value valueOf(JsonValue value) {
         return switch (value.type()) {
-            case NULL -> Value.NULL;
+            case NULL -> Value.Null.INSTANCE;
             case BOOLEAN -> Value.of(value.isTrue());
             case INTEGER, NUMBER -> Value.of(value.asDouble());
             case STRING -> Value.of(value.asString());

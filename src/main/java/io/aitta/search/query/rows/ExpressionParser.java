@@ -110,7 +110,7 @@ final class ExpressionParser {
         if (accept("(")) {
             return Functions.call(Ascii.toLowerCase(name), arguments(), scratch);
         } else if (name.equalsIgnoreCase("null")) {
-            return constant(Value.NULL);
+            return constant(Value.Null.INSTANCE);
         }
         throw new RedisException("Unknown symbol '" + name + "'");
     }
@@ -211,8 +211,8 @@ final class ExpressionParser {
     /** A text is compared with a number as a number. */
     private static boolean comparesNumbers(Value one, Value other) {
         return (one instanceof Value.Numeric || other instanceof Value.Numeric)
-                && one != Value.NULL
-                && other != Value.NULL;
+                && one != Value.Null.INSTANCE
+                && other != Value.Null.INSTANCE;
     }
 
     private static boolean areEqual(Value one, Value other) {

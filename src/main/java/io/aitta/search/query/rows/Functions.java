@@ -102,7 +102,7 @@ final class Functions {
                 var value = only instanceof Expression.Property property
                         ? property.column().get(row)
                         : only.of(row);
-                return Value.of(value != null && value != Value.NULL);
+                return Value.of(value != null && value != Value.Null.INSTANCE);
             };
         }
         if (name.equals("case")) {
@@ -147,7 +147,7 @@ final class Functions {
     private static void changeCase(String name, UnaryOperator<String> change) {
         define(name, 1, 1, call -> {
             if (!(call.value(0) instanceof Value.Text text)) {
-                return Value.NULL;
+                return Value.Null.INSTANCE;
             }
             return text.bytes().isValidUtf8()
                     ? Value.of(change.apply(text.bytes().toStringUtf8()))
@@ -159,10 +159,10 @@ final class Functions {
         define(name, 1, 1, call -> {
             double seconds = call.value(0).toNumber();
             return seconds < 0
-                    ? Value.NULL
+                    ? Value.Null.INSTANCE
                     : Times.of(seconds)
                             .map(time -> Value.of((double) function.applyAsLong(time)))
-                            .orElse(Value.NULL);
+                            .orElse(Value.Null.INSTANCE);
         });
     }
 
@@ -214,7 +214,7 @@ final class Functions {
                 throw new RedisException("Not enough arguments for format");
             } else {
                 var value = call.value(next++);
-                byte[] bytes = (value == Value.NULL ? Value.of("(null)") : value)
+                byte[] bytes = (value == Value.Null.INSTANCE ? Value.of("(null)") : value)
                         .toText()
                         .toByteArray();
                 output.write(bytes, 0, bytes.length);

@@ -51,7 +51,7 @@ public final class Grouper implements Stage {
         var values = new Value[keys.size()];
         for (int i = 0; i < values.length; i++) {
             var value = keys.get(i).get(row);
-            values[i] = value == null ? Value.NULL : value;
+            values[i] = value == null ? Value.Null.INSTANCE : value;
         }
         join(row, values, 0);
     }
@@ -60,7 +60,7 @@ public final class Grouper implements Stage {
     private void join(Row row, Value[] values, int first) {
         for (int i = first; i < values.length; i++) {
             if (values[i] instanceof Value.Items list) {
-                for (var item : list.items().isEmpty() ? List.of(Value.NULL) : list.items()) {
+                for (var item : list.items().isEmpty() ? List.of(Value.Null.INSTANCE) : list.items()) {
                     budget.checkTime();
                     values[i] = item;
                     join(row, values, i);

@@ -96,7 +96,7 @@ final class Reducers {
     private static void forEachItem(@Nullable Value value, Consumer<Value> visitor) {
         if (value instanceof Value.Items list) {
             list.items().forEach(visitor);
-        } else if (value != null && value != Value.NULL) {
+        } else if (value != null && value != Value.Null.INSTANCE) {
             visitor.accept(value);
         }
     }
@@ -246,7 +246,7 @@ final class Reducers {
             best.limit(0, 1);
             return reducer(row -> best.accept(row, none -> {}), () -> {
                 var value = column.get(best.worst());
-                return value == null ? Value.NULL : value;
+                return value == null ? Value.Null.INSTANCE : value;
             });
         };
     }

@@ -54,7 +54,7 @@ public final class Row {
 
     /** Must be called by a stage that keeps the row beyond {@link Stage#accept}. Returns the row's heap size. */
     long retain() {
-        long bytes = BYTES + (hit == null ? 0 : hit.key().size());
+        long bytes = (long) BYTES + (hit == null ? 0 : hit.key().size());
         for (var value : slots) {
             bytes += value == null ? Long.BYTES : value.heapBytes();
         }

@@ -72,7 +72,7 @@ public final class Sorter implements Stage {
         @Nullable Value[] values = new Value[keys.size()];
         for (int i = 0; i < values.length; i++) {
             var value = keys.get(i).column().get(row);
-            values[i] = value == Value.NULL ? null : value;
+            values[i] = value == Value.Null.INSTANCE ? null : value;
         }
         var entry = new Entry(row, values);
         if (worstFirst.size() == offset + count) {

@@ -51,14 +51,14 @@ final class Times {
                 .map(time -> formatter.format(time.atOffset(ZoneOffset.UTC)))
                 .filter(text -> !text.isEmpty())
                 .map(text -> Value.of(ByteString.copyFrom(text, StandardCharsets.ISO_8859_1)))
-                .orElse(Value.NULL);
+                .orElse(Value.Null.INSTANCE);
     }
 
     /** Returns null if the text does not begin as the pattern says. As in C, the defaults are day 0 of January 1900. */
     static Value parse(String text, String pattern) {
         var fields = formatter(pattern, true).parseUnresolved(text, new ParsePosition(0));
         if (fields == null) {
-            return Value.NULL;
+            return Value.Null.INSTANCE;
         }
         if (fields.isSupported(INSTANT_SECONDS)) {
             return Value.of((double) fields.getLong(INSTANT_SECONDS));
@@ -73,7 +73,7 @@ final class Times {
                             field(fields, SECOND_OF_MINUTE, 0));
             return Value.of((double) time.toEpochSecond(ZoneOffset.UTC));
         } catch (DateTimeException outOfRange) {
-            return Value.NULL;
+            return Value.Null.INSTANCE;
         }
     }
 

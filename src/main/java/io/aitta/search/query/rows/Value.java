@@ -6,10 +6,8 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.search.query.syntax.Decimals;
 import java.util.List;
 
-/** The value of a property or an expression. A property that a document lacks has no value, which is not {@link #NULL}. */
+/** The value of a property or an expression. A property that a document lacks has no value, which is not {@link Null}. */
 public sealed interface Value {
-
-    Value NULL = Null.INSTANCE;
 
     /** The approximate heap size of a value, in addition to its content. */
     int BYTES = 64;
@@ -76,7 +74,7 @@ public sealed interface Value {
         if (this instanceof Items list) {
             return BYTES + list.items().stream().mapToLong(Value::heapBytes).sum();
         }
-        return BYTES + (this instanceof Text text ? text.bytes().size() : 0);
+        return (long) BYTES + (this instanceof Text text ? text.bytes().size() : 0);
     }
 
     default RedisReply toReply() {
@@ -85,7 +83,7 @@ public sealed interface Value {
             list.items().forEach(item -> array.addElements(item.toReply()));
             return array.build();
         }
-        return this == NULL ? Replies.NIL : Replies.bulk(toText());
+        return this == Null.INSTANCE ? Replies.NIL : Replies.bulk(toText());
     }
 
     /** A total order: null, then numbers, texts and lists. */
@@ -107,6 +105,6 @@ public sealed interface Value {
     }
 
     private static int rank(Value value) {
-        return value == NULL ? 0 : value instanceof Numeric ? 1 : value instanceof Text ? 2 : 3;
+        return value == Null.INSTANCE ? 0 : value instanceof Numeric ? 1 : value instanceof Text ? 2 : 3;
     }
 }

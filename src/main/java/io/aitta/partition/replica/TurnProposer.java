@@ -24,7 +24,7 @@ import io.aitta.raft.Term;
 import io.aitta.topology.PartitionInfo;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -78,8 +78,11 @@ final class TurnProposer extends Proposer {
     /** The batch of the turn that is being evaluated; null once it has been sent to the log again. */
     private @Nullable Propose held;
 
-    /** Notices are only hints, so at most one batch's worth of connections is kept. */
-    private final Set<Connection> setAside = new HashSet<>();
+    /**
+     * In the order in which the connections get their notices. Notices are only hints, so at most one batch's worth of
+     * connections is kept.
+     */
+    private final Set<Connection> setAside = new LinkedHashSet<>();
 
     private List<PartitionInfo> partitions = List.of();
     private SlotMap slotMap = new SlotMap(Map.of());

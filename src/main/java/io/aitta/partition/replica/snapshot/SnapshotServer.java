@@ -15,7 +15,7 @@ import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -163,7 +163,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     private final NodeResources resources;
     private final SnapshotLimits limits;
     private final TimerScheduler<Command> timers;
-    private final Map<Long, Transfer> open = new HashMap<>();
+    private final Map<Long, Transfer> open = new LinkedHashMap<>();
 
     /** @param replicas finds this node's replica of a partition; returns null if there is none */
     public static Behavior<Command> create(

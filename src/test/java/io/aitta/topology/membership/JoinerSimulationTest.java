@@ -61,12 +61,12 @@ class JoinerSimulationTest {
         "PARTS_DO_NOT_MERGE, 1",
         "FORMER_NODES_DO_NOT_STOP, 1",
         "SURVIVORS_GET_NO_TOPOLOGY, 1",
-        "ONLY_META_COUNTS, 17",
+        "ONLY_META_COUNTS, 25",
         "ONLY_MEMBERS_REPORT, 10",
-        "FENCED_NODES_COUNT_AS_VOTING, 17",
-        "JOINING_LIFTS_THE_FENCE, 1",
+        "FENCED_NODES_COUNT_AS_VOTING, 25",
+        "JOINING_LIFTS_THE_FENCE, 2",
         "FENCED_NODES_VOUCH, 2",
-        "EMPTY_NODES_TESTIFY, 61"
+        "EMPTY_NODES_TESTIFY, 196"
     })
     void findsAPlantedBug(JoinerBug bug, long knownSeed) {
         plantedBug = bug;

@@ -30,7 +30,7 @@ class ImportSimulationTest {
     @Test
     void anImportThatDividesTransactionsIsFound() {
         Seeds.find(
-                Bug.TRANSACTIONS_ARE_DIVIDED, 1, 100, seed -> runAcrossPartitions(seed, Bug.TRANSACTIONS_ARE_DIVIDED));
+                Bug.TRANSACTIONS_ARE_DIVIDED, 2, 100, seed -> runAcrossPartitions(seed, Bug.TRANSACTIONS_ARE_DIVIDED));
     }
 
     private static void runAcrossPartitions(long seed, Bug bug) {

@@ -30,16 +30,21 @@ import picocli.CommandLine.Option;
                     + "partitions on 6.",
             "Both get the same steady load: transfers between two accounts, and reads and writes of single keys.%n"
         },
-        footer = "%nExit code: 0 on success, 1 if an operation failed, 2 for a wrong option.")
+        footer =
+                "%nExit code: 0 on success, 1 if an operation failed or the rate was not reached, 2 for a wrong option.")
 final class ScalingCompare implements Callable<Integer> {
     private static final int CLIENTS = 256;
     private static final int VALUE_BYTES = 1_000;
     private static final int KEYS_AT_ONCE = 200;
+    private static final double MIN_SHARE_OF_RATE = 0.97;
+
+    /** On a small machine, the optimizing compilers of six JVMs would take more CPU time than the load, for many minutes. */
+    private static final String JAVA_OPTIONS = TableCluster.javaOptions("-Xms1g -Xmx1g -XX:TieredStopAtLevel=1");
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            defaultValue = "1000",
+            defaultValue = "300",
             description = "Requests a second (default: ${DEFAULT-VALUE}).")
     private int rate;
 
@@ -53,7 +58,7 @@ final class ScalingCompare implements Callable<Integer> {
     @Option(
             names = "--keys",
             paramLabel = "N",
-            defaultValue = "200000",
+            defaultValue = "100000",
             description = "The number of keys, with 1,000 random bytes each (default: ${DEFAULT-VALUE}).")
     private int keys;
 
@@ -82,14 +87,15 @@ final class ScalingCompare implements Callable<Integer> {
             String conditions = Report.format(
                     "%,d keys of 1,000 bytes with three replicas, and `%s`. %d %% of the requests are transfers, all of"
                             + " which cross partitions if there are several. The others read or write one key, half each.",
-                    keys, TableCluster.javaOptions(), percentTransfers);
+                    keys, JAVA_OPTIONS, percentTransfers);
             options.publish("scaling", conditions, table, isComplete);
         }
         return 0;
     }
 
     private void measure(String name, int partitions, int nodes) throws IOException {
-        try (var cluster = new TableCluster(options.servers(nodes, "scaling-" + nodes), options.launcher)) {
+        try (var cluster =
+                new TableCluster(options.servers(nodes, "scaling-" + nodes), options.launcher, JAVA_OPTIONS)) {
             var data = cluster.create("data", partitions);
             fill(data);
             var load = new RequestLoad(() -> request(data));
@@ -110,6 +116,11 @@ final class ScalingCompare implements Callable<Integer> {
                     .orElseThrow();
             cluster.servers.requireAlive();
             Accounts.checkTotal(data);
+            if (report.perSecond() < MIN_SHARE_OF_RATE * rate) {
+                throw new IllegalStateException(Report.format(
+                        "%s served only %,.0f of %,d requests a second. Repeat this with a lower --rate",
+                        name, report.perSecond(), rate));
+            }
             var cells = List.of(
                     name,
                     Report.format("%,.0f", report.perSecond()),

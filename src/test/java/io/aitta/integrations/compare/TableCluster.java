@@ -24,12 +24,12 @@ final class TableCluster implements AutoCloseable {
     private final AittaClient client;
 
     /** Closes the servers in the end, also if the start fails. */
-    TableCluster(Servers servers, Path launcher) throws IOException {
+    TableCluster(Servers servers, Path launcher, String javaOptions) throws IOException {
         this.servers = servers;
         try {
             Path jdk = Path.of(System.getProperty("java.home"));
             for (int node = 0; node < servers.nodes(); node++) {
-                processes.add(servers.start(servers.aittaCommand(node, servers.nodes(), launcher, jdk, javaOptions())));
+                processes.add(servers.start(servers.aittaCommand(node, servers.nodes(), launcher, jdk, javaOptions)));
             }
             IntStream.range(0, servers.nodes()).forEach(servers::awaitAitta);
             var endpoints = IntStream.range(0, servers.nodes())
@@ -45,8 +45,9 @@ final class TableCluster implements AutoCloseable {
         }
     }
 
-    static String javaOptions() {
-        return System.getenv().getOrDefault("AITTA_JAVA_OPTS", Deployment.JAVA_OPTIONS);
+    /** The user's options for the JVMs, or else the given ones. */
+    static String javaOptions(String usual) {
+        return System.getenv().getOrDefault("AITTA_JAVA_OPTS", usual);
     }
 
     /** Returns when the table has served a transfer. */

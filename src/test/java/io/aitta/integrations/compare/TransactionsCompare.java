@@ -31,6 +31,7 @@ import picocli.CommandLine.Mixin;
 final class TransactionsCompare implements Callable<Integer> {
     private static final int NODES = 3;
     private static final int CLIENTS = 64;
+    private static final String JAVA_OPTIONS = TableCluster.javaOptions(Deployment.JAVA_OPTIONS);
     private static final ByteString VALUE = ByteString.copyFrom(new byte[Trial.VALUE_BYTES]);
 
     /** The loads whose rates are compared take turns this often, so that a drift of the machine meets both. */
@@ -61,7 +62,7 @@ final class TransactionsCompare implements Callable<Integer> {
             String conditions = Report.format(
                     "Three nodes, %,d accounts. Aitta runs two increments in one transaction, with `%s`. A client of etcd"
                             + " reads both accounts, writes them if neither has changed, and otherwise tries again.",
-                    Accounts.COUNT, TableCluster.javaOptions());
+                    Accounts.COUNT, JAVA_OPTIONS);
             notes.forEach(note -> table.append("\n- ").append(note));
             options.publish("transactions", conditions, table.append('\n'), isComplete);
         }
@@ -69,7 +70,8 @@ final class TransactionsCompare implements Callable<Integer> {
     }
 
     private void measureAitta() throws IOException {
-        try (var cluster = new TableCluster(options.servers(NODES, "transactions-aitta"), options.launcher)) {
+        try (var cluster =
+                new TableCluster(options.servers(NODES, "transactions-aitta"), options.launcher, JAVA_OPTIONS)) {
             var one = cluster.create("one", 1);
             var two = cluster.create("two", 2);
             var warmUps = List.of(transfers(one), transfers(two), writes(two, 1), transfers(two));

@@ -10,6 +10,7 @@ import io.aitta.backup.restore.Restore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,6 +18,8 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,15 +32,19 @@ class RestoreResumeTest {
     /** Small, so that the progress is saved every four keys. */
     private static final long SAVE_EVERY_BYTES = 1_000;
 
+    /** A value after which the progress is saved. */
+    private static final String LARGE = "x".repeat((int) SAVE_EVERY_BYTES);
+
     @TempDir
     private Path temporary;
 
-    private Restore restore(BackupWorld world, SimulatedTarget target, boolean overwrite, OptionalInt number) {
+    private Restore restore(
+            BackupWorld world, SimulatedTarget target, boolean overwrite, OptionalInt number, OptionalLong millis) {
         var options = new Restore.Options(
                 Scope.CLUSTER,
                 Optional.empty(),
                 number,
-                OptionalLong.empty(),
+                millis,
                 OptionalLong.empty(),
                 OptionalInt.empty(),
                 overwrite,
@@ -46,7 +53,11 @@ class RestoreResumeTest {
     }
 
     private Restore restore(BackupWorld world, SimulatedTarget target, boolean overwrite) {
-        return restore(world, target, overwrite, OptionalInt.empty());
+        return restore(world, target, overwrite, OptionalInt.empty(), OptionalLong.empty());
+    }
+
+    private Restore restoreUntil(BackupWorld world, SimulatedTarget target, long millis) {
+        return restore(world, target, false, OptionalInt.empty(), OptionalLong.of(millis));
     }
 
     private BackupWorld worldWithKeys(Random random) {
@@ -105,6 +116,86 @@ class RestoreResumeTest {
         }
     }
 
+    /** Ships a log after a full backup of the table 'a', whose keys b and a are in the partitions 0 and 1. */
+    private static ContinuousBackup followTwoPartitions(BackupWorld world) throws IOException {
+        world.node.clock = world::clockMillis;
+        world.node.split("a", "b", world.clockMillis());
+        world.node.write("a", "a", "old", world.clockMillis());
+        world.node.write("a", "b", "old", world.clockMillis());
+        var process = world.start();
+        world.ship(process);
+        world.backUpBeside(false);
+        world.ship(process);
+        world.ship(process);
+        return process;
+    }
+
+    /** A restore to a time that fails at the second key. */
+    private SimulatedTarget interruptedAt(BackupWorld world, long millis) {
+        var target = new SimulatedTarget();
+        target.rejectedWrite = 1;
+        assertThatThrownBy(restoreUntil(world, target, millis)::run).hasMessageContaining(SimulatedTarget.REJECTION);
+        return target;
+    }
+
+    @Test
+    void aRestoreToATimeKeepsItsCutWhenTheLogCompletesATransaction() throws IOException {
+        try (var world = new BackupWorld(temporary)) {
+            var process = followTwoPartitions(world);
+            world.node.write("a", "a", "old", world.clockMillis());
+            world.node.write("a", "b", LARGE, world.clockMillis());
+            // A transaction commits after the next batch has read partition 0, and before it reads partition 1.
+            var firstIsRead = new CompletableFuture<Void>();
+            var isCommitted = new AtomicBoolean();
+            world.records = record -> {
+                if (record.hasEnd()) {
+                    firstIsRead.complete(null);
+                }
+                return record;
+            };
+            world.requests = request -> {
+                if (request.getPartition() == 1 && !isCommitted.getAndSet(true)) {
+                    firstIsRead.join();
+                    world.node.commit("a", Map.of("a", "new", "b", "new"), world.clockMillis());
+                }
+                return request;
+            };
+            world.pass(2_000);
+            long millis = world.clockMillis();
+            process.ship();
+            var firstChoice = world.restore(Instant.ofEpochMilli(millis).toString());
+            assertThat(firstChoice.content().get("a")).isEqualTo(Map.of("a", "old", "b", LARGE));
+            var target = interruptedAt(world, millis);
+
+            world.ship(process);
+            restoreUntil(world, target, millis).resume();
+
+            assertThat(target.content).isEqualTo(firstChoice.content());
+            assertThat(world.restore(Instant.ofEpochMilli(millis).toString()).content().get("a"))
+                    .as("a new restore to the same time")
+                    .isEqualTo(Map.of("a", "new", "b", "new"));
+        }
+    }
+
+    @Test
+    void aRestoreToATimeIsResumedAfterTheClockHasPassedThatTimeAgain() throws IOException {
+        try (var world = new BackupWorld(temporary)) {
+            var process = followTwoPartitions(world);
+            long millis = world.clockMillis();
+            world.ship(process);
+            var target = interruptedAt(world, millis);
+
+            world.clockErrorMillis = -BackupWorld.HOUR;
+            world.ship(process);
+            world.node.write("a", "b", "new", world.clockMillis());
+            world.pass(2 * BackupWorld.HOUR);
+            world.ship(process);
+            restoreUntil(world, target, millis).resume();
+
+            assertThat(target.content.get("a")).isEqualTo(Map.of("a", "old", "b", "old"));
+        }
+    }
+
     /** Makes a full backup, and a restore of it that fails after 60 keys. */
     private SimulatedTarget interrupted(BackupWorld world) throws IOException {
         world.backUp(true, false);
@@ -145,7 +236,7 @@ class RestoreResumeTest {
             var target = interrupted(world);
             long before = target.writes;
 
-            assertThatThrownBy(restore(world, target, false, OptionalInt.of(1))::resume)
+            assertThatThrownBy(restore(world, target, false, OptionalInt.of(1), OptionalLong.empty())::resume)
                     .hasMessageContaining("Use the same options");
             target.content.get("c").put("new", "value");
             assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining("'c' has data");

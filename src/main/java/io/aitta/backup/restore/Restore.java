@@ -10,12 +10,9 @@ import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.restore.ChangeReplay.Part;
 import io.aitta.client.AittaException;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
-import io.aitta.proto.v1.User;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
-import io.aitta.transfer.Sidecar;
 import io.aitta.transfer.Totals;
 import io.aitta.transfer.WriteWindow;
 import java.io.IOException;
@@ -37,7 +34,8 @@ import java.util.stream.Stream;
  * Restores tables to their state in a backup, or at a time in the log, and then scripts and users.
  * {@link RestorePlanner} finds the files. The restore verifies them and checks the target tables, and writes only if
  * nothing is wrong. If it is to delete data, it also makes a dry run. After writing, it reads the tables back: see
- * {@link ReadBack}. An interrupted restore can be resumed: see {@link RestoreProgress}. Only {@link #stop} may be called from other threads.
+ * {@link ReadBack}. An interrupted restore can be resumed: see {@link RestoreProgress}. Only {@link #stop} may be
+ * called from other threads.
  */
 public final class Restore {
     private static final int TRIES = 10;
@@ -162,11 +160,8 @@ public final class Restore {
 
     private Phase phase = Phase.READ_LOG;
 
-    /** The totals of the tables that have been written completely. */
+    /** The keys that have been written so far, also by earlier runs. */
     private Totals totals = Totals.NONE;
-
-    /** The totals of the table that is being written. */
-    private Totals ofTable = Totals.NONE;
 
     private long done;
     private long total;
@@ -226,10 +221,7 @@ public final class Restore {
             if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
                 dryRun(plans, clock);
             }
-            var choice = new RestoreProgress.Choice(
-                    description(), found.backup().number(), found.lastBatch(), options.overwrite());
-            var start = new RestoreProgress.Saved(choice, RestoreProgress.Position.START, Totals.NONE);
-            return restore(found, plans, clusterData, clock, start);
+            return restore(found, plans, clusterData, clock, RestoreProgress.of(setup(), found, warnings::add));
         }
     }
 
@@ -238,38 +230,25 @@ public final class Restore {
      * run are not repeated. Throws as {@link #run} does, and also if there is no such restore.
      */
     public Result resume() throws IOException {
-        var saved = RestoreProgress.read(progressFile(), description());
+        var progress = RestoreProgress.read(setup(), warnings::add);
         try (var planner = new RestorePlanner(repository, options, this::showBatches, warnings::add)) {
-            var found = planner.planAgain(saved.choice());
+            var found = planner.planAgain(progress.choice());
             var plans = plansOf(found);
             for (Plan plan : plans) {
-                boolean hasBegun = saved.position().tables().contains(plan.as());
+                boolean hasBegun = progress.hasBegun(plan.as());
                 if (hasBegun && !plan.exists()) {
                     throw new BackupException("the table '" + plan.as() + "' was dropped after the restore had begun to"
                             + " write it; start again with --overwrite instead of --resume");
-                } else if (!hasBegun && !saved.choice().overwrite()) {
+                } else if (!hasBegun && !progress.choice().overwrite()) {
                     checkTarget(plan);
                 }
             }
-            return restore(found, plans, clusterData(found.backup(), found.clusterData()), clusterClock(), saved);
+            return restore(found, plans, clusterData(found.backup(), found.clusterData()), clusterClock(), progress);
         }
     }
 
-    private Sidecar<RestoreProgress.Saved> progressFile() {
-        return RestoreProgress.fileOf(
-                options.temporary(), target.clusterId(), options.as().or(options.scope()::table));
-    }
-
-    /** The location and the options that decide what is restored. */
-    private String description() {
-        var text = new StringBuilder("'" + repository.location() + "'");
-        options.scope().table().ifPresent(table -> text.append(" --table ").append(table));
-        text.append(options.scope().tablesOnly() && options.scope().table().isEmpty() ? " --tables-only" : "");
-        options.number().ifPresent(number -> text.append(" --until ").append(number));
-        options.untilMillis().ifPresent(millis -> text.append(" --until ").append(Instant.ofEpochMilli(millis)));
-        options.batch().ifPresent(batch -> text.append(options.untilMillis().isPresent() ? "@" : " --until batch:")
-                .append(batch));
-        return text.toString();
+    private RestoreProgress.Setup setup() {
+        return new RestoreProgress.Setup(repository.location(), target.clusterId(), options, saveProgressEveryBytes);
     }
 
     private List<Plan> plansOf(RestorePlanner.Plan found) {
@@ -296,7 +275,7 @@ public final class Restore {
             List<Plan> plans,
             ClusterData clusterData,
             InstantSource clock,
-            RestoreProgress.Saved start)
+            RestoreProgress progress)
             throws IOException {
         var manifest = found.backup();
         omissions.ofScope(
@@ -304,12 +283,10 @@ public final class Restore {
         // The cluster may reject a table, so all are created or altered before any loses its data.
         var restored = plans.stream().map(this::prepare).toList();
         var readBack = new ReadBack(target, clock);
-        var progress = new RestoreProgress(progressFile(), start, saveProgressEveryBytes, warnings::add);
-        totals = start.totals();
-        progress.save(start.position(), totals);
+        progress.saveStart();
+        totals = progress.totals();
         writeAll(plans, clock, readBack, progress);
-        List<User> wanted;
-        int users;
+        var users = new UserRestore(target, warnings::add, this::checkStopped);
         try {
             readAll(plans, readBack);
             for (var script : clusterData.scripts()) {
@@ -317,14 +294,13 @@ public final class Restore {
                 target.storeScript(script);
             }
             // Restore the users last, so that applications are kept out until their data is there.
-            wanted = usersToRestore(clusterData.users(), manifest.clusterId());
-            users = restoreUsers(wanted);
+            users.restore(clusterData.users(), manifest.clusterId());
             if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
                 omissions.ofUsers(clusterData.users());
             }
         } catch (RuntimeException failure) {
             warnings.add("the restore is incomplete: all keys are written, but they may be unchecked, and scripts and"
-                    + " users may be missing. " + adviceFor(progress));
+                    + " users may be missing. " + progress.advice());
             throw failure;
         }
         progress.end();
@@ -338,8 +314,8 @@ public final class Restore {
                 totals.leftOut(),
                 totals.written() - readBack.comparedKeys(),
                 clusterData.scripts().size(),
-                users,
-                wanted.size() - users,
+                users.restored(),
+                users.leftOut(),
                 warnings());
     }
 
@@ -352,18 +328,14 @@ public final class Restore {
                 write(plan, clock, readBack.of(plan.as()), progress);
             } catch (IOException | RuntimeException failure) {
                 warnings.add("the restore is incomplete: it has written " + i + " of " + plans.size()
-                        + " tables, and table '" + plan.as() + "' may lack keys. " + adviceFor(progress));
+                        + " tables, and table '" + plan.as() + "' may lack keys. " + progress.advice());
                 throw failure;
             }
         }
-        progress.saveNow(totals);
+        progress.saveNow();
         if (readBack.expiredFields() > 0) {
             warnings.add(readBack.expiredFields() + " fields of hashes are left out, because they have expired");
         }
-    }
-
-    private static String adviceFor(RestoreProgress progress) {
-        return progress.isResumable() ? "Repeat the command with --resume" : "Start again with --overwrite";
     }
 
     private void readAll(List<Plan> plans, ReadBack readBack) {
@@ -375,43 +347,6 @@ public final class Restore {
         }
         // The size of a row includes its key, and a collection is read in other parts than it was written in.
         advance(total - done);
-    }
-
-    private List<User> usersToRestore(List<User> users, String fromCluster) {
-        if (!users.isEmpty() && target.isOrWas(fromCluster)) {
-            warnings.add("users are not restored into their own cluster, where revoked tokens would work again");
-            return List.of();
-        }
-        return users;
-    }
-
-    /** Creates the users, and returns how many of them now exist as they were in the backup. */
-    private int restoreUsers(List<User> users) {
-        int restored = 0;
-        for (User user : users) {
-            checkStopped();
-            try {
-                target.createUser(user);
-                restored++;
-                if (user.getOldTokensCount() > 0) {
-                    warnings.add(
-                            "user '" + user.getName() + "' was rotating its token; only the newest one is restored");
-                }
-            } catch (AittaException.Rejected rejected) {
-                if (rejected.reason() == ErrorReason.AUTHENTICATION_OFF) {
-                    warnings.add(
-                            "users are not restored: " + rejected.getMessage()
-                                    + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
-                    break;
-                } else if (rejected.reason() != ErrorReason.USER_EXISTS) {
-                    throw rejected;
-                }
-                warnings.add(
-                        "user '" + user.getName() + "' is not restored: " + rejected.getMessage()
-                                + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
-            }
-        }
-        return restored;
     }
 
     private Plan plan(TableBackup table, int partitions, List<Part> parts) {
@@ -530,10 +465,10 @@ public final class Restore {
         }
         try {
             if (!progress.hasBegun(plan.as())) {
-                if ((options.overwrite() || progress.overwrites()) && plan.exists()) {
+                if (progress.overwrites() && plan.exists()) {
                     target.flush(plan.as());
                 }
-                progress.begin(plan.as(), totals);
+                progress.beginTable(plan.as());
             }
             // The indexes come before the keys, because a table without an index might split while it is filled.
             if (!plan.table().indexes().isEmpty()) {
@@ -545,19 +480,13 @@ public final class Restore {
             // The pump may pass a row to the sink more than once, so the digest takes it from the source.
             Pump.Source<BackupRows.Key> rows = (from, pump) -> rowsOf(plan).forEach((key, row) -> {
                 digest.add(row, key.expiresAtMillis());
-                progress.dueBefore(row)
-                        .ifPresent(position ->
-                                window.afterPending(() -> progress.save(position, totals.plus(pump.totals()))));
-                if (progress.take(row)) {
-                    pump.write(key, row);
-                }
+                progress.write(key, row, pump, window);
             });
-            Totals written = pump(rows, sink, window, now -> {
-                ofTable = now;
+            progress.endTable(pump(rows, sink, window, now -> {
+                totals = progress.totals().plus(now);
                 advance(0);
-            });
-            totals = totals.plus(written);
-            ofTable = Totals.NONE;
+            }));
+            totals = progress.totals();
         } finally {
             if (hasValueLimit(plan)) {
                 target.alter(plan.as(), plan.table());
@@ -613,8 +542,7 @@ public final class Restore {
 
     private void advance(long fileBytes) {
         done += fileBytes;
-        var now = totals.plus(ofTable);
-        listener.accept(new State(phase, now.written(), now.bytes(), done, total));
+        listener.accept(new State(phase, totals.written(), totals.bytes(), done, total));
         checkStopped();
     }
 

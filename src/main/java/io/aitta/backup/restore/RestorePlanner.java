@@ -7,6 +7,7 @@ import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.ClockPeriod;
 import io.aitta.backup.ClusterData;
 import io.aitta.backup.Increment;
 import io.aitta.backup.Manifest;
@@ -35,13 +36,13 @@ final class RestorePlanner implements Closeable {
 
     /**
      * @param logUntilMillis see {@link Restore.Result#logUntilMillis}
-     * @param lastBatch the last batch of the log that is applied; null if no log is used
+     * @param end where the applied part of the log ends; null if no log is used
      * @param clusterData users and scripts from the log; empty if those of the backup are the newest
      */
     record Plan(
             Manifest backup,
             long logUntilMillis,
-            @Nullable Long lastBatch,
+            @Nullable LogEnd end,
             List<TablePlan> tables,
             Optional<ClusterData> clusterData) {}
 
@@ -81,7 +82,7 @@ final class RestorePlanner implements Closeable {
             return withoutLog(checkEarly);
         }
         if (options.untilMillis().isPresent()) {
-            return toTime(head.get(), options.untilMillis().getAsLong(), backup -> true, checkEarly);
+            return toTime(head.get(), options.untilMillis().getAsLong(), checkEarly);
         }
         return options.batch().isPresent()
                 ? toBatch(head.get(), options.batch().getAsLong(), checkEarly)
@@ -99,10 +100,11 @@ final class RestorePlanner implements Closeable {
         if (lastBatch == null) {
             return numbered(choice.backup(), table -> {});
         }
-        Predicate<Manifest> isChosen = backup -> backup.number() == choice.backup();
-        return options.untilMillis().isPresent()
-                ? toTime(head.orElseThrow(), options.untilMillis().getAsLong(), isChosen, table -> {})
-                : withLog(head.orElseThrow(), new LogEnd.AtBatch(lastBatch), isChosen, table -> {});
+        ClockPeriod period = choice.period();
+        LogEnd end = period == null
+                ? new LogEnd.AtBatch(lastBatch)
+                : new LogEnd.AtTime(period, options.untilMillis().orElseThrow());
+        return withLog(head.orElseThrow(), end, backup -> backup.number() == choice.backup(), table -> {});
     }
 
     /** The end of the log; empty if there is no log. */
@@ -227,7 +229,7 @@ final class RestorePlanner implements Closeable {
         return withLog(head, new LogEnd.AtBatch(batch), header::isAfter, checkEarly);
     }
 
-    private Plan toTime(Head head, long millis, Predicate<Manifest> isAllowed, Consumer<TableBackup> checkEarly)
+    private Plan toTime(Head head, long millis, Consumer<TableBackup> checkEarly)
             throws IOException {
         boolean isLogged =
                 options.scope().table().map(head.checkpoint().scope()::includes).orElse(true);
@@ -236,7 +238,7 @@ final class RestorePlanner implements Closeable {
                 : List.<RestorableRanges.Range>of();
         if (LogEnd.find(head, ranges, millis, options.batch()).orElse(null) instanceof LogEnd.AtTime end) {
             return withLog(
-                    head, end, isAllowed.and(backup -> end.period().firstMillisAfter(backup) <= millis), checkEarly);
+                    head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
         }
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
         throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "
@@ -292,7 +294,7 @@ final class RestorePlanner implements Closeable {
                             : "batch " + end.lastBatch())
                     + "; 'aitta backup search' finds when a table was dropped");
         }
-        return new Plan(base, log.completeUntil(), end.lastBatch(), tables, log.clusterData());
+        return new Plan(base, log.completeUntil(), end, tables, log.clusterData());
     }
 
     /** Restores a full backup without the log. */

@@ -1,14 +1,16 @@
 package io.aitta.backup.restore;
 
 import io.aitta.backup.BackupException;
+import io.aitta.backup.ClockPeriod;
+import io.aitta.transfer.Pump;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.Sidecar;
 import io.aitta.transfer.Totals;
+import io.aitta.transfer.WriteWindow;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -23,13 +25,42 @@ final class RestoreProgress {
     private static final int ROW_OVERHEAD_BYTES = 256;
 
     /**
+     * What identifies a restore, and how often it saves its progress.
+     *
+     * @param location that of the backups
+     * @param clusterId that of the target
+     */
+    record Setup(String location, String clusterId, Restore.Options options, long saveEveryBytes) {
+        /** There is one file for each target, so a new restore makes the progress of an older one void. */
+        Sidecar<Saved> file() {
+            String table = options.as().or(options.scope()::table).map(only -> "-" + only).orElse("");
+            return new Sidecar<>(
+                    options.temporary().resolve("aitta-restore-" + clusterId + table + ".progress"), Saved.class);
+        }
+
+        /** The location and the options that decide what is restored. */
+        String description() {
+            var text = new StringBuilder("'" + location + "'");
+            options.scope().table().ifPresent(table -> text.append(" --table ").append(table));
+            text.append(options.scope().tablesOnly() && options.scope().table().isEmpty() ? " --tables-only" : "");
+            options.number().ifPresent(number -> text.append(" --until ").append(number));
+            options.untilMillis().ifPresent(millis -> text.append(" --until ").append(Instant.ofEpochMilli(millis)));
+            options.batch().ifPresent(batch -> text.append(options.untilMillis().isPresent() ? "@" : " --until batch:")
+                    .append(batch));
+            return text.toString();
+        }
+    }
+
+    /**
      * The state that a restore has chosen. A continuous backup may have gone on before the restore is resumed.
      *
-     * @param what the location and the options that the user gave, in words
+     * @param what see {@link Setup#description}
      * @param backup the number of the full backup
-     * @param lastBatch the last batch of the log that is applied; null if no log is used
+     * @param lastBatch the last batch of the log that is read; null if no log is used
+     * @param period the part of the log in which a wanted time was found; null if no time is wanted. Later batches must
+     *     not be read even then: they may complete a transaction from before that time, which the restore has left out
      */
-    record Choice(String what, int backup, @Nullable Long lastBatch, boolean overwrite) {}
+    record Choice(String what, int backup, @Nullable Long lastBatch, @Nullable ClockPeriod period, boolean overwrite) {}
 
     /**
      * @param tables the target tables that the restore has begun to write. They have no keys from before the restore
@@ -47,70 +78,109 @@ final class RestoreProgress {
     private final long saveEveryBytes;
     private final Consumer<String> warnings;
     private final Choice choice;
+    private final boolean overwrites;
 
     /** The position from which this run has started. */
     private final Position resumed;
 
     private final List<String> tables;
+
+    /** The totals of the earlier runs, and of the tables that this run has written completely. */
+    private Totals totals;
+
     private long keys;
     private long hash;
     private long unsavedBytes;
     private boolean isResumable;
     private boolean hasWarned;
 
-    /** @param warnings receives a message if the file cannot be written, which does not fail the restore */
-    RestoreProgress(Sidecar<Saved> file, Saved start, long saveEveryBytes, Consumer<String> warnings) {
-        this.file = file;
-        this.saveEveryBytes = saveEveryBytes;
+    private RestoreProgress(Setup setup, Saved start, Consumer<String> warnings) {
+        this.file = setup.file();
+        this.saveEveryBytes = setup.saveEveryBytes();
         this.warnings = warnings;
         this.choice = start.choice();
+        this.overwrites = choice.overwrite() || setup.options().overwrite();
         this.resumed = start.position();
         this.tables = new ArrayList<>(resumed.tables());
+        this.totals = start.totals();
     }
 
-    /** There is one file for each target, so a new restore makes the progress of an older one void. */
-    static Sidecar<Saved> fileOf(Path directory, String clusterId, Optional<String> table) {
-        String name =
-                "aitta-restore-" + clusterId + table.map(only -> "-" + only).orElse("") + ".progress";
-        return new Sidecar<>(directory.resolve(name), Saved.class);
+    /**
+     * The progress of a new restore. The file is not written before {@link #saveStart}.
+     *
+     * @param warnings receives a message if the file cannot be written, which does not fail the restore
+     */
+    static RestoreProgress of(Setup setup, RestorePlanner.Plan plan, Consumer<String> warnings) {
+        LogEnd end = plan.end();
+        var choice = new Choice(
+                setup.description(),
+                plan.backup().number(),
+                end == null ? null : end.lastBatch(),
+                end instanceof LogEnd.AtTime time ? time.period() : null,
+                setup.options().overwrite());
+        return new RestoreProgress(setup, new Saved(choice, Position.START, Totals.NONE), warnings);
     }
 
-    /** @throws BackupException if no restore with the description {@code what} was interrupted */
-    static Saved read(Sidecar<Saved> file, String what) throws IOException {
+    /**
+     * The progress of an interrupted restore.
+     *
+     * @throws BackupException if no restore with this setup was interrupted
+     */
+    static RestoreProgress read(Setup setup, Consumer<String> warnings) throws IOException {
+        var file = setup.file();
         var saved = file.read()
                 .orElseThrow(() -> new BackupException("there is no restore to resume: '" + file.file()
                         + "' does not exist. Use the --table, --as and --temp-dir of the interrupted restore, or"
                         + " start again with --overwrite instead of --resume"));
-        if (!saved.choice().what().equals(what)) {
+        if (!saved.choice().what().equals(setup.description())) {
             throw new BackupException("the interrupted restore was that of "
-                    + saved.choice().what() + ", and this one is that of " + what
+                    + saved.choice().what() + ", and this one is that of " + setup.description()
                     + ". Use the same options, or start again with --overwrite instead of --resume");
         }
-        return saved;
+        return new RestoreProgress(setup, saved, warnings);
     }
 
-    /** Whether the restore was started with {@code --overwrite}. */
+    Choice choice() {
+        return choice;
+    }
+
+    /** The totals of the earlier runs, and of the tables that this run has written completely. */
+    Totals totals() {
+        return totals;
+    }
+
+    /** Whether this run or the first one has {@code --overwrite}. */
     boolean overwrites() {
-        return choice.overwrite();
+        return overwrites;
     }
 
-    /** Whether the file has a position of this restore. */
-    boolean isResumable() {
-        return isResumable;
+    /** What the user should do after a failure, as a sentence. */
+    String advice() {
+        return isResumable ? "Repeat the command with --resume" : "Start again with --overwrite";
     }
 
     boolean hasBegun(String table) {
         return tables.contains(table);
     }
 
+    /** Replaces the file of any older restore. Must precede the first change of a key. */
+    void saveStart() {
+        save(resumed, totals);
+    }
+
     /** Records that a table is empty, and is written next. All earlier writes must have been acknowledged. */
-    void begin(String table, Totals totals) {
+    void beginTable(String table) {
         tables.add(table);
-        saveNow(totals);
+        saveNow();
+    }
+
+    /** Records that all rows of a table have been acknowledged. */
+    void endTable(Totals written) {
+        totals = totals.plus(written);
     }
 
     /** Saves the position after the last row. All writes must have been acknowledged. */
-    void saveNow(Totals totals) {
+    void saveNow() {
         if (keys < resumed.keys()) {
             throw otherKeys();
         }
@@ -118,37 +188,34 @@ final class RestoreProgress {
     }
 
     /**
-     * Returns the position before a row, if it is time to save one. The caller saves the position when the writes of
-     * the earlier rows have been acknowledged. A position never lies within a key, because a key's first row replaces
-     * the key.
+     * Passes the next row to the pump, unless an earlier run has written it. From time to time, the position before a row
+     * is saved as soon as the earlier rows have been acknowledged. A position never lies within a key, because a key's
+     * first row replaces the key.
+     *
+     * @param window that of the pump
      */
-    Optional<Position> dueBefore(Row row) {
-        if (row.offset() > 0 || unsavedBytes < saveEveryBytes) {
-            return Optional.empty();
-        }
-        unsavedBytes = 0;
-        return Optional.of(position());
-    }
-
-    /** Counts the next row. Returns whether the row must be written, which is false if an earlier run has written it. */
-    boolean take(Row row) {
+    void write(BackupRows.Key key, Row row, Pump<BackupRows.Key> pump, WriteWindow<?> window) {
         if (row.offset() == 0) {
+            if (unsavedBytes >= saveEveryBytes) {
+                unsavedBytes = 0;
+                var position = position();
+                window.afterPending(() -> save(position, totals.plus(pump.totals())));
+            }
             keys++;
             hash = hash * 0x9E3779B97F4A7C15L + row.key().hashCode();
             if (keys == resumed.keys() && hash != resumed.hash()) {
                 throw otherKeys();
             }
         }
-        if (keys <= resumed.keys()) {
-            return false;
+        if (keys > resumed.keys()) {
+            unsavedBytes += row.contentBytes() + ROW_OVERHEAD_BYTES;
+            pump.write(key, row);
         }
-        unsavedBytes += row.contentBytes() + ROW_OVERHEAD_BYTES;
-        return true;
     }
 
-    void save(Position position, Totals totals) {
+    private void save(Position position, Totals totalsThen) {
         try {
-            file.write(new Saved(choice, position, totals));
+            file.write(new Saved(choice, position, totalsThen));
             isResumable = true;
         } catch (IOException e) {
             warnOnce("the progress cannot be saved in '" + file.file() + "', so --resume may not work: " + e);

@@ -222,7 +222,7 @@ final class StagedLog implements Closeable {
             // The table may have been behind since before the clock jumped.
             boolean hasOneClock = previous != null
                     && time.period().hasBatch(previous.sequence())
-                    && (from >= time.period().fromMillis() || time.period().firstBatch() == firstBatchOfLog);
+                    && (from >= time.period().fromMillis() || time.period().firstBatch() <= firstBatchOfLog);
             var side = cuts.computeIfAbsent(stream.partition(), partition -> new TimeCut(time.millis()))
                     .next(change, new Window(from, header.doneMillis(), hasOneClock));
             if (side == TimeCut.Side.UNKNOWN) {

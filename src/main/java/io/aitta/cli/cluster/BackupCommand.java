@@ -360,7 +360,7 @@ final class BackupCommand extends CommandGroup {
                 return ExitStatus.REJECTED_OR_UNAVAILABLE;
             }
             boolean isComplete = drill.map(found -> found.skipped().isEmpty()).orElse(!deep);
-            return isComplete ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+            return isComplete ? ExitStatus.DONE : ExitStatus.INCOMPLETE;
         }
 
         private Optional<RestoreDrill.Report> drill(BackupRepository backups, BackupVerifier.Report verified)

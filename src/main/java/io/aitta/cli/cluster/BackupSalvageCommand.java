@@ -77,7 +77,7 @@ final class BackupSalvageCommand extends CliCommand {
                 "salvaged " + Text.count(made.tables().size(), "table") + "; the newest write is of "
                         + tables.newestWrite() + ", and any later ones are lost",
                 () -> BackupCommand.summary(made));
-        return tables.incomplete().isEmpty() ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+        return tables.incomplete().isEmpty() ? ExitStatus.DONE : ExitStatus.INCOMPLETE;
     }
 
     private record Source(StoredTables tables) implements BackupSource {

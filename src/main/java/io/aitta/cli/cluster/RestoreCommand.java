@@ -190,6 +190,6 @@ final class RestoreCommand extends AdminCliCommand {
                         + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));
-        return result.usersLeftOut() > 0 ? ExitStatus.NOT_FOUND : ExitStatus.DONE;
+        return result.usersLeftOut() > 0 ? ExitStatus.INCOMPLETE : ExitStatus.DONE;
     }
 }

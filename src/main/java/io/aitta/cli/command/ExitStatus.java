@@ -8,6 +8,10 @@ import io.aitta.client.AittaException.Rejected;
 public final class ExitStatus {
     public static final int DONE = 0;
     public static final int NOT_FOUND = 1;
+
+    /** The command has run to its end, but has left something out, which its output names. The same number. */
+    public static final int INCOMPLETE = NOT_FOUND;
+
     public static final int BAD_INPUT = 2;
     public static final int REJECTED_OR_UNAVAILABLE = 3;
     public static final int OUTCOME_UNKNOWN = 4;

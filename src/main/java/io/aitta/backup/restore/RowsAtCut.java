@@ -12,6 +12,7 @@ import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.Turns;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,6 +27,9 @@ import java.util.function.Predicate;
  * resumed export continues at the same cut.
  */
 public final class RowsAtCut implements Pump.Source<Object> {
+    /** A checkpoint's cursor is this text, and the number of partitions that are complete. */
+    private static final String CURSOR = "partitions of the copy: ";
+
     private final BackupSource source;
     private final String table;
     private final Path directory;
@@ -50,17 +54,25 @@ public final class RowsAtCut implements Pump.Source<Object> {
         this.warnings = warnings;
     }
 
-    /** The checkpoint's cursor is the number of partitions that are complete, in decimal. */
+    /** Whether a checkpoint is of this source, and after its first rows. */
+    public static boolean hasWritten(Checkpoint.State checkpoint) {
+        return cursorOf(checkpoint).startsWith(CURSOR);
+    }
+
+    private static String cursorOf(Checkpoint.State checkpoint) {
+        return new String(checkpoint.cursor(), StandardCharsets.ISO_8859_1);
+    }
+
+    /** @param from at the beginning, or a checkpoint that this source {@linkplain #hasWritten has written} */
     @Override
     public void read(Checkpoint.State from, Pump<Object> pump) throws IOException {
         Files.createDirectories(directory);
-        int done = from.cursor().length == 0
-                ? 0
-                : Integer.parseInt(ByteString.copyFrom(from.cursor()).toStringUtf8());
+        int done = hasWritten(from) ? Integer.parseInt(cursorOf(from).substring(CURSOR.length())) : 0;
         try (var repository = BackupRepository.in(directory)) {
             var existing = repository.catalog().manifests().stream().findFirst();
             if (existing.isEmpty() && done > 0) {
-                throw new BackupException("'" + directory + "' no longer has the copy of the table");
+                throw new BackupException("it was deleted, and a new copy would be of a later time. Start the export"
+                        + " again with --overwrite, and without --resume");
             }
             Manifest backup = existing.isPresent() ? existing.get() : copy(repository, pump);
             var stored = backup.tables().get(0);
@@ -70,7 +82,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
                         new BackupFile(
                                 backup.directory(), stored, stored.files().get(done)),
                         pump);
-                pump.reached(0, ByteString.copyFromUtf8(Integer.toString(++done)));
+                pump.reached(0, ByteString.copyFromUtf8(CURSOR + ++done));
             }
         }
     }

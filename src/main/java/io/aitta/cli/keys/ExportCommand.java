@@ -216,7 +216,7 @@ final class ExportCommand extends CliCommand {
 
     private void readRows(Checkpoint.State from, Pump<Object> pump) throws IOException {
         boolean hasBegun = from.cursor().length > 0;
-        if (hasBegun ? !Files.exists(copyDirectory()) : !needsCut()) {
+        if (hasBegun ? !RowsAtCut.hasWritten(from) : !needsCut()) {
             scan().read(from, pump);
             if (needsCut()) {
                 throw CommandException.rejected(

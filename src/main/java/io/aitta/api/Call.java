@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import com.google.common.primitives.Ints;
+import java.util.Objects;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.GrpcSettings;
@@ -21,27 +23,34 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  *     empty outside the gRPC port
  * @param connection an id shared by all calls whose writes must stay in order: see
  *     {@link PartitionAccess.Write#connection}
+ * @param clientVersion the cluster version whose streams the client understands, from the metadata
+ *     {@code aitta-cluster-version}; 0 if it has sent none
  */
-public record Call(long deadlineNanos, RequestContext context, Reservation memory, String caller, int connection) {
+public record Call(
+        long deadlineNanos,
+        RequestContext context,
+        Reservation memory,
+        String caller,
+        int connection,
+        int clientVersion) {
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** Creates a call without a memory reservation, and without an order relative to other calls. */
     public Call(long deadlineNanos, RequestContext context) {
-        this(
-                deadlineNanos,
-                context,
-                Reservation.NONE,
-                "",
-                ThreadLocalRandom.current().nextInt());
+        this(deadlineNanos, context, 0);
+    }
+
+    private Call(long deadlineNanos, RequestContext context, int clientVersion) {
+        this(deadlineNanos, context, Reservation.NONE, "", ThreadLocalRandom.current().nextInt(), clientVersion);
     }
 
     public Call chargedTo(Reservation reservation) {
-        return new Call(deadlineNanos, context, reservation, caller, connection);
+        return new Call(deadlineNanos, context, reservation, caller, connection, clientVersion);
     }
 
     /** Returns a copy of this call whose {@link #caller} is the token with this name. */
     public Call by(String name) {
-        return new Call(deadlineNanos, context, memory, name, connection);
+        return new Call(deadlineNanos, context, memory, name, connection, clientVersion);
     }
 
     /** Returns the writes tagged with this call's {@link #connection}, which keeps them in order with its others. */
@@ -62,10 +71,13 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
     /** @throws ApiException if the deadline is malformed, or the message is compressed */
     public static Call of(HttpRequest request, GrpcSettings settings, RequestContext context) {
         long timeout = settings.defaultDeadline().toNanos();
+        int clientVersion = 0;
         for (HttpHeader header : request.getHeaders()) {
             String name = header.lowercaseName();
             if (name.equals("grpc-timeout")) {
                 timeout = Math.min(nanos(header.value()), settings.maxDeadline().toNanos());
+            } else if (name.equals("aitta-cluster-version")) {
+                clientVersion = Objects.requireNonNullElse(Ints.tryParse(header.value()), 0);
             } else if (name.equals("grpc-encoding") && !header.value().equals("identity")) {
                 throw ApiException.of(
                         ErrorReason.COMPRESSION_UNSUPPORTED,
@@ -73,7 +85,7 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
                                 + "' are not supported; send them with grpc-encoding identity");
             }
         }
-        return new Call(context.begunNanos + timeout, context);
+        return new Call(context.begunNanos + timeout, context, clientVersion);
     }
 
     public boolean isExpired() {

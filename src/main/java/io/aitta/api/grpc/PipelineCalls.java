@@ -100,7 +100,8 @@ final class PipelineCalls {
                                 opened.call().context,
                                 Reservation.NONE,
                                 rights.name(),
-                                System.identityHashCode(account)),
+                                System.identityHashCode(account),
+0),
                         opened.call(),
                         rights,
                         account);

@@ -49,7 +49,7 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         checkKey(request);
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(
-                        new PartitionReader(partitions, id, request, table.clusterVersion(), call.remainingNanos())),
+                        new PartitionReader(partitions, id, request, table.clusterVersion(), call.clientVersion(), call.remainingNanos())),
                 PartitionReader::next,
                 reading -> {
                     reading.close();

@@ -59,6 +59,9 @@ final class PartitionReader {
     /** Whether the read must still wait for transactions across partitions. */
     private boolean needsBarrier;
 
+    /** Whether the client may store a part of a transaction across partitions, because it does not know turns. */
+    private final boolean ignoresTurns;
+
     private final boolean isOfOneKey;
     private final WatchEvents.Form form;
     private final long recordNanos;
@@ -97,12 +100,16 @@ final class PartitionReader {
     private long bytes;
     private boolean closed;
 
-    /** @param recordNanos how long one record may take to be read */
+    /**
+     * @param clientVersion see {@link io.aitta.api.Call#clientVersion}
+     * @param recordNanos how long one record may take to be read
+     */
     PartitionReader(
             PartitionAccess partitions,
             PartitionId partition,
             ReadPartitionRequest request,
             int clusterVersion,
+            int clientVersion,
             long recordNanos) {
         this.partitions = partitions;
         this.partition = partition;
@@ -114,6 +121,8 @@ final class PartitionReader {
         this.sendsFingerprints = Feature.POSITION_FINGERPRINTS.isEnabledAt(clusterVersion);
         this.isOfOneKey = !key.isEmpty();
         this.needsBarrier = Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clusterVersion);
+        this.ignoresTurns =
+                needsBarrier && !isOfOneKey && !Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clientVersion);
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -182,6 +191,13 @@ final class PartitionReader {
     private void setNewestTurn(ChangesReply.Page page) {
         needsBarrier = false;
         if (page.hasFence()) {
+            if (ignoresTurns) {
+                throw ApiException.of(
+                        ErrorReason.MALFORMED_REQUEST,
+                        "the table '" + partition.table() + "' has transactions across partitions, and this client"
+                                + " could copy a part of one. Use the 'aitta' of release 0.3.0 or newer; for another"
+                                + " client, see ReadPartition in backup.proto");
+            }
             end.setNewestTurn(WatchEvents.numberOf(page.fence())).setLocked(page.isLocked());
         }
     }
@@ -381,6 +397,14 @@ final class PartitionReader {
         whole = true;
         setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
         begin(0);
+        if (ignoresTurns) {
+            // The partition's first turn may have arrived between the barrier and the snapshot.
+            return barrier().pass().thenAccept(this::setNewestTurn).thenCompose(none -> addFingerprint(page));
+        }
+        return addFingerprint(page);
+    }
+
+    private CompletionStage<Void> addFingerprint(ScanReply.Page page) {
         return isOfOneKey || !sendsFingerprints
                 ? CompletableFuture.completedFuture(null)
                 : fingerprintAt(page.index())

@@ -88,7 +88,7 @@ final class StreamConnection {
         }
         var options = CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT_NANOS, TimeUnit.NANOSECONDS);
         var call = channel.newCall(Transport.HEALTH_CHECK, options);
-        Transport.start(call, Empty.getDefaultInstance(), 1, new ClientCall.Listener<Empty>() {
+        Transport.start(call, new Metadata(), Empty.getDefaultInstance(), 1, new ClientCall.Listener<Empty>() {
             @Override
             public void onClose(Status status, Metadata trailers) {
                 // Only a timeout matters: any other error either came from the node or has already closed the streams.

@@ -38,6 +38,10 @@ import org.jspecify.annotations.Nullable;
  * transport thread.
  */
 public final class Transport implements AutoCloseable {
+    /** Tells a node the cluster version whose streams this client understands: see ReadPartition in backup.proto. */
+    static final Metadata.Key<String> CLUSTER_VERSION =
+            Metadata.Key.of("aitta-cluster-version", Metadata.ASCII_STRING_MARSHALLER);
+
     private static final int MAX_INBOUND_BYTES = 1 << 30;
     /**
      * The timeout for establishing a TCP connection. It is short, because the call can go to another node, and the next
@@ -138,7 +142,7 @@ public final class Transport implements AutoCloseable {
         int generation = connection.generation();
         ManagedChannel channel = connection.channel();
         var result = new CompletableFuture<R>();
-        start(channel.newCall(method, options), request, 2, new ClientCall.Listener<R>() {
+        start(channel.newCall(method, options), new Metadata(), request, 2, new ClientCall.Listener<R>() {
             private @Nullable R reply;
 
             @Override
@@ -180,7 +184,9 @@ public final class Transport implements AutoCloseable {
         ManagedChannel channel = connection.channel();
         var sent = new SentTracker();
         ClientCall<Q, R> call = channel.newCall(method, CallOptions.DEFAULT.withStreamTracerFactory(sent));
-        start(call, request, 0, new ClientCall.Listener<R>() {
+        var headers = new Metadata();
+        headers.put(CLUSTER_VERSION, "3");
+        start(call, headers, request, 0, new ClientCall.Listener<R>() {
             @Override
             public void onMessage(R result) {
                 connection.received();
@@ -217,8 +223,8 @@ public final class Transport implements AutoCloseable {
         }
     }
 
-    static <Q, R> void start(ClientCall<Q, R> call, Q request, int responses, ClientCall.Listener<R> listener) {
-        call.start(listener, new Metadata());
+    static <Q, R> void start(ClientCall<Q, R> call, Metadata headers, Q request, int responses, ClientCall.Listener<R> listener) {
+        call.start(listener, headers);
         if (responses > 0) {
             call.request(responses);
         }

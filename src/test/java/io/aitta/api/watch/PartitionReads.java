@@ -15,8 +15,8 @@ public final class PartitionReads {
 
     /** @param partitions must respond at once */
     public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
-        var reader =
-                new PartitionReader(partitions, id, request, Release.CURRENT.maxVersion(), TimeUnit.HOURS.toNanos(1));
+        int version = Release.CURRENT.maxVersion();
+        var reader = new PartitionReader(partitions, id, request, version, version, TimeUnit.HOURS.toNanos(1));
         var records = new ArrayList<BackupRecord>();
         do {
             records.add(reader.next().toCompletableFuture().join().orElseThrow());

@@ -1,9 +1,23 @@
 package io.aitta.cli.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.collect.Iterators;
+import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.restore.RowsAtCut;
+import io.aitta.config.Directories;
+import io.aitta.proto.v1.BackupGrpc;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.transfer.ExportFile;
+import io.aitta.transfer.Pump;
+import io.aitta.transfer.RowFormat;
+import io.grpc.ManagedChannelBuilder;
+import java.util.concurrent.CancellationException;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import java.io.IOException;
@@ -151,6 +165,70 @@ class WholeTransactionsTest extends LiveImportFixture {
         succeed(export + " --finish");
         succeed("restore " + directory.resolve("backup") + " --until 1 --overwrite");
         assertThat(checkedBalances(table)).anyMatch(Objects::nonNull);
+    }
+
+    /** Sets all accounts in one transaction. */
+    private void setBalances(long balance) {
+        var pairs = ACCOUNTS.stream().flatMap(account -> Stream.of(account, "" + balance));
+        table.call(Stream.concat(Stream.of("MSET"), pairs).toArray(String[]::new));
+    }
+
+    /** Leaves the files of an export at a cut that was stopped after its first partition, and returns the copy. */
+    private Path interruptedExport(Path file) throws IOException {
+        var topology = aitta.client().admin().getTopology(GetTopologyRequest.getDefaultInstance());
+        String description = RowFormat.JSONL.word() + " of " + TransferMixin.identityOf("default", topology);
+        Path copy = file.resolveSibling(file.getFileName() + ".aitta-copy");
+        try (var out = ExportFile.begin(file, RowFormat.JSONL, description)) {
+            var pump = new Pump<>(out, out.checkpoint(), failure -> false, totals -> {
+                if (out.checkpoint().state().cursor().length > 0) {
+                    throw new CancellationException();
+                }
+            });
+            var rows = new RowsAtCut(BackupSource.of(aitta.client(), LIMIT), "default", copy, key -> true, text -> {});
+            assertThatThrownBy(() -> pump.run(rows)).isInstanceOf(CancellationException.class);
+            assertThat(out.checkpoint().state().totals().written()).isBetween(1L, ACCOUNTS.size() - 1L);
+        }
+        return copy;
+    }
+
+    @Test
+    void aResumedExportContinuesAtItsCutOrFails() throws IOException {
+        splitTable("default", 2);
+        setBalances(1);
+        Path file = directory.resolve("bank.jsonl");
+        Path withoutCopy = directory.resolve("other.jsonl");
+        interruptedExport(file);
+        Directories.delete(interruptedExport(withoutCopy));
+        setBalances(2);
+
+        succeed("export " + file + " --resume");
+
+        assertThat(balancesIn(file)).hasSameSizeAs(ACCOUNTS).containsOnly(1L);
+        assertThat(errorOf("export " + withoutCopy + " --resume")).contains("was deleted", "--overwrite");
+    }
+
+    @Test
+    void aBackupToolThatKnowsNoTurnsIsRejectedAfterTheFirstTransaction() {
+        splitTable("default", 2);
+        var channel = ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
+        try {
+            var oldTool = BackupGrpc.newBlockingStub(channel);
+            var rows = ReadPartitionRequest.newBuilder().setTable("default").build();
+            var end = Iterators.getLast(oldTool.readPartition(rows)).getEnd();
+            var changes = rows.toBuilder().setAfter(end.getPosition()).build();
+            assertThat(Iterators.getLast(oldTool.readPartition(changes)).hasEnd()).isTrue();
+
+            setBalances(1);
+
+            for (var request : List.of(rows, changes)) {
+                assertThatThrownBy(() -> oldTool.readPartition(request).next())
+                        .hasMessageContainingAll("transactions across partitions", "0.3.0");
+            }
+            var oneKey = rows.toBuilder().setKey(ByteString.copyFromUtf8("a")).build();
+            assertThat(Iterators.getLast(oldTool.readPartition(oneKey)).hasEnd()).isTrue();
+        } finally {
+            channel.shutdownNow();
+        }
     }
 
     private static List<Long> balancesIn(Path file) throws IOException {

@@ -27,6 +27,7 @@ import io.aitta.proto.v1.WatchTopologyRequest;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;
+import io.aitta.common.Release;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Server;
@@ -418,7 +419,10 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
             streams.add(this);
             client.setOnCancelHandler(() -> open = false);
             client.setOnReadyHandler(this::requestIfReady);
-            call.start(this, new Metadata());
+            // The proxy does not forward metadata. All its clients are of this release.
+            var headers = new Metadata();
+            headers.put(Transport.CLUSTER_VERSION, Integer.toString(Release.CURRENT.maxVersion()));
+            call.start(this, headers);
             // Differences between the node's topologies would not apply to those that the client has seen.
             call.sendMessage(
                     request instanceof WatchTopologyRequest watch

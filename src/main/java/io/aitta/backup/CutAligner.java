@@ -3,7 +3,7 @@ package io.aitta.backup;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;
-import io.aitta.transfer.Turns;
+import io.aitta.kv.space.Turns;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.OptionalLong;

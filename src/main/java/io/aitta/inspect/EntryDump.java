@@ -6,7 +6,7 @@ import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Locks;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -94,7 +94,7 @@ public record EntryDump(String partition, long row, long index, long term, Strin
                 + describe(locks.getTurn());
     }
 
-    private static String describe(Turn turn) {
+    private static String describe(TurnNumber turn) {
         return "turn " + turn.getTerm() + "." + turn.getCounter();
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.space.Turns;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.RecoveryEpochs;
@@ -13,7 +14,7 @@ import io.aitta.proto.record.v1.Locks;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -61,7 +62,7 @@ final class PartitionLocks {
     private long wallClockMillis;
 
     /** The turn that has last yielded, and the wall clock when it first did. */
-    private @Nullable Turn yieldingTurn;
+    private @Nullable TurnNumber yieldingTurn;
 
     private long yieldingSinceMillis;
 
@@ -90,7 +91,7 @@ final class PartitionLocks {
 
     /** Evaluates a Step. Evaluating it again, at any later time, does no harm. */
     Verdict step(Step step, EntryBuilder entry) {
-        int order = LockedKeys.TURN_ORDER.compare(step.getTurn(), fence());
+        int order = Turns.ORDER.compare(step.getTurn(), fence());
         if (order < 0) {
             return entry.answer(outcome(StepOutcome.newBuilder().setStatus(StepOutcome.Status.FENCED), entry));
         }
@@ -117,7 +118,7 @@ final class PartitionLocks {
      * A coordinator that went through a forced recovery may have lost a write set whose versions a client has seen. So the
      * partition continues above all revisions of earlier recovery epochs, as if it had been recovered itself.
      */
-    private static void passLostVersions(Turn turn, EntryBuilder entry) {
+    private static void passLostVersions(TurnNumber turn, EntryBuilder entry) {
         long first = LogTail.firstRevisionOf(RecoveryEpochs.ofTerm(turn.getTerm()));
         if (first > entry.keys().revision()) {
             entry.keys().begin(0);
@@ -126,7 +127,7 @@ final class PartitionLocks {
         }
     }
 
-    private Turn fence() {
+    private TurnNumber fence() {
         return locked.message().getTurn();
     }
 

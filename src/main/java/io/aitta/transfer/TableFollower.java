@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;
 import io.aitta.transfer.BinlogCursor.Advanced;

@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import io.aitta.kv.space.Turns;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;

@@ -14,7 +14,7 @@
  * </pre>
  *
  * <p>The tools that follow a table, the continuous backup and the export to Redis, read its binlogs with a
- * {@link io.aitta.transfer.BinlogCursor}. {@link io.aitta.transfer.Turns} says where they may stop without dividing a
+ * {@link io.aitta.transfer.BinlogCursor}. {@link io.aitta.kv.space.Turns} says where they may stop without dividing a
  * transaction across partitions.
  */
 package io.aitta.transfer;

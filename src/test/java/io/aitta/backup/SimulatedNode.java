@@ -17,7 +17,7 @@ import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -52,7 +52,7 @@ final class SimulatedNode {
         long timestampMillis;
         final List<Changed> binlog = new ArrayList<>();
         final TreeMap<String, String> rows = new TreeMap<>();
-        Turn fence = Turn.getDefaultInstance();
+        TurnNumber fence = TurnNumber.getDefaultInstance();
 
         /** The keys that the turn {@link #fence} has locked. */
         final Set<String> locked = new HashSet<>();
@@ -189,8 +189,8 @@ final class SimulatedNode {
         }
     }
 
-    private Turn nextTurn() {
-        return Turn.newBuilder().setTerm(term).setCounter(++turns).build();
+    private TurnNumber nextTurn() {
+        return TurnNumber.newBuilder().setTerm(term).setCounter(++turns).build();
     }
 
     /** The partition of this key applies its write set, if it has locks. */

@@ -29,7 +29,7 @@ import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.WatchedKey;
@@ -56,8 +56,8 @@ class PartitionLocksTest {
         return ByteString.copyFromUtf8(text);
     }
 
-    private static Turn turn(long counter) {
-        return Turn.newBuilder().setTerm(1).setCounter(counter).build();
+    private static TurnNumber turn(long counter) {
+        return TurnNumber.newBuilder().setTerm(1).setCounter(counter).build();
     }
 
     private static Step.Builder lock(long turn, String... keys) {
@@ -117,7 +117,7 @@ class PartitionLocksTest {
         long granted = step(lock(1, "a")).getRevision();
 
         step(Step.newBuilder()
-                .setTurn(Turn.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
+                .setTurn(TurnNumber.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
         redis("set", "a", "1");
 
         assertThat(LogTail.recoveryEpochOf(entry.getChanges(0).getVersion()))

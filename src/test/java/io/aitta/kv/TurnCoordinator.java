@@ -15,7 +15,7 @@ import io.aitta.kv.turns.TurnMessage;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StepOutcome;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -36,7 +36,7 @@ final class TurnCoordinator {
 
     private final TurnWorld world;
     private final List<Primary> running = new ArrayList<>();
-    private final Set<Map.Entry<Integer, Turn>> sentWriteSets = new HashSet<>();
+    private final Set<Map.Entry<Integer, TurnNumber>> sentWriteSets = new HashSet<>();
     private Primary current;
 
     TurnCoordinator(TurnWorld world) {

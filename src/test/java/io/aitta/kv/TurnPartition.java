@@ -4,6 +4,7 @@ import static io.aitta.kv.TurnWorld.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.space.Turns;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -143,7 +144,7 @@ final class TurnPartition {
 
     private Step plantIn(Step step) {
         var locks = primary.applied.getLocks();
-        int order = LockedKeys.TURN_ORDER.compare(step.getTurn(), locks.getTurn());
+        int order = Turns.ORDER.compare(step.getTurn(), locks.getTurn());
         if (world.bug == TurnBug.NO_FENCE && order < 0) {
             replaceLocks(Locks.newBuilder());
         } else if (world.bug == TurnBug.WRITE_SET_TWICE && order >= 0 && step.hasWrites()) {

@@ -198,7 +198,7 @@ final class PartitionReader {
                                 + " could copy a part of one. Use the 'aitta' of release 0.3.0 or newer; for another"
                                 + " client, see ReadPartition in backup.proto");
             }
-            end.setNewestTurn(WatchEvents.numberOf(page.fence())).setLocked(page.isLocked());
+            end.setNewestTurn(page.fence()).setLocked(page.isLocked());
         }
     }
 

@@ -7,10 +7,8 @@ import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
-import io.aitta.proto.record.v1.Turn;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.EventTurn;
-import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.proto.v1.WatchResponse;
 import java.util.ArrayList;
@@ -64,16 +62,9 @@ final class WatchEvents {
         return responses;
     }
 
-    static TurnNumber numberOf(Turn turn) {
-        return TurnNumber.newBuilder()
-                .setTerm(turn.getTerm())
-                .setCounter(turn.getCounter())
-                .build();
-    }
-
     private static EventTurn turnOf(AppliedWrites writes) {
         return EventTurn.newBuilder()
-                .setNumber(numberOf(writes.getTurn()))
+                .setNumber(writes.getTurn())
                 .setPartitions(writes.getPartitions())
                 .setTimestampMillis(writes.getTimestampMillis())
                 .build();

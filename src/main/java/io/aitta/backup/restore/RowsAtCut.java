@@ -10,7 +10,7 @@ import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
-import io.aitta.transfer.Turns;
+import io.aitta.kv.space.Turns;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -30,7 +30,7 @@ import io.aitta.transfer.Pump;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.TableRows;
 import io.aitta.transfer.TurnProbe;
-import io.aitta.transfer.Turns;
+import io.aitta.kv.space.Turns;
 import io.aitta.transfer.redis.RedisExporter;
 import io.aitta.transfer.redis.RedisExporter.Check;
 import io.aitta.transfer.redis.RedisExporter.Mode;

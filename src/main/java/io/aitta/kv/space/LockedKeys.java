@@ -4,9 +4,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.Locks;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
@@ -20,9 +19,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LockedKeys {
     public static final LockedKeys NONE = new LockedKeys(Locks.getDefaultInstance());
-
-    public static final Comparator<Turn> TURN_ORDER =
-            Comparator.comparingLong(Turn::getTerm).thenComparingLong(Turn::getCounter);
 
     private final Locks locks;
     private final TreeSet<byte[]> valueRows = new TreeSet<>(Arrays::compareUnsigned);
@@ -52,7 +48,7 @@ public final class LockedKeys {
     }
 
     /** Whether some keys are locked, and the locks belong to this turn. */
-    public boolean areHeldBy(Turn turn) {
+    public boolean areHeldBy(TurnNumber turn) {
         return !isEmpty && locks.getTurn().equals(turn);
     }
 

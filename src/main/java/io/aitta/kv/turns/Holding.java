@@ -13,7 +13,7 @@ import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -135,7 +135,7 @@ final class Holding {
     // ---- requests and responses -----------------------------------------------------------------------------------
 
     /** Asks for what is needed, and gives up on a partition that has taken too long. Returns a read to send. */
-    Optional<ReadRows> proceed(Turn turn, long nowNanos) {
+    Optional<ReadRows> proceed(TurnNumber turn, long nowNanos) {
         if (awaits != Awaits.NOTHING && nowNanos - sinceNanos > participant.waitNanos()) {
             participant.markDown("it has not responded for " + (nowNanos - sinceNanos) / 1_000_000 + " ms", nowNanos);
         }

@@ -6,7 +6,7 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.turns.TurnMessage.SendStep;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -90,16 +90,16 @@ final class Participant {
     }
 
     /** Whether a Step is in flight or due, now or after a pause. */
-    boolean isBusy(Turn turn) {
+    boolean isBusy(TurnNumber turn) {
         return inFlight != null || wanted != null || mustRelease(turn);
     }
 
-    private boolean mustRelease(Turn turn) {
+    private boolean mustRelease(TurnNumber turn) {
         return lockedIn != NO_LOCKS && lockedIn < turn.getCounter();
     }
 
     /** The Step to send now, if any. A Step without keys only releases the locks of earlier turns (rule 3). */
-    Optional<SendStep> nextStep(Turn turn, long nowNanos) {
+    Optional<SendStep> nextStep(TurnNumber turn, long nowNanos) {
         if (inFlight != null || !isBusy(turn) || pausedUntilNanos.orElse(nowNanos) - nowNanos > 0) {
             return Optional.empty();
         }
@@ -122,7 +122,7 @@ final class Participant {
      * @param slots what the partition owns according to the topology; null if the topology lacks the partition
      * @return whether the response grants the locks that the current turn waits for
      */
-    boolean onOutcome(SendStep sent, StepOutcome outcome, Turn turn, @Nullable SlotRange slots, long nowNanos) {
+    boolean onOutcome(SendStep sent, StepOutcome outcome, TurnNumber turn, @Nullable SlotRange slots, long nowNanos) {
         if (outcome.getStatus() == StepOutcome.Status.FENCED) {
             onFailure(
                     sent,

@@ -3,7 +3,7 @@ package io.aitta.kv.turns;
 import io.aitta.common.SlotMap;
 import io.aitta.kv.turns.TurnMessage.SendStep;
 import io.aitta.kv.turns.TurnMessage.Stepped;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +22,7 @@ public final class Participants {
     private final Map<Integer, Participant> byId = new TreeMap<>();
     private final Supplier<SlotMap> topology;
 
-    private Turn turn;
+    private TurnNumber turn;
 
     /** Whether an outage has ended since the last {@link #takeRecovery}. */
     private boolean hasRecovery;
@@ -33,7 +33,7 @@ public final class Participants {
      */
     public Participants(long term, Supplier<SlotMap> topology, Map<Integer, TurnWrites> stored) {
         this.topology = topology;
-        turn = Turn.newBuilder().setTerm(term).setCounter(1).build();
+        turn = TurnNumber.newBuilder().setTerm(term).setCounter(1).build();
         stored.forEach((partition, writes) -> of(partition).owe(writes, 0));
     }
 
@@ -45,7 +45,7 @@ public final class Participants {
         return topology.get();
     }
 
-    public Turn turn() {
+    public TurnNumber turn() {
         return turn;
     }
 

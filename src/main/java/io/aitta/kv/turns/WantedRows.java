@@ -7,7 +7,7 @@ import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.RowsRequest;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -54,7 +54,7 @@ final class WantedRows {
         ranges.clear();
     }
 
-    RowsRequest request(Turn turn) {
+    RowsRequest request(TurnNumber turn) {
         var request = RowsRequest.newBuilder().setTurn(turn).addAllKeys(Iterables.limit(keys, MAX_KEYS_PER_REQUEST));
         requested = ranges.stream().limit(MAX_RANGES_PER_REQUEST).toList();
         for (var range : requested) {

@@ -6,7 +6,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.SessionRecord;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
 import java.util.Map;
 import java.util.TreeMap;
@@ -54,7 +54,7 @@ public final class WriteSets {
     }
 
     /** The write sets by partition, given the coordinator's revision and time after the turn. */
-    public Map<Integer, TurnWrites> build(Turn turn, long revision, long timestampMillis, long shownMicros) {
+    public Map<Integer, TurnWrites> build(TurnNumber turn, long revision, long timestampMillis, long shownMicros) {
         int visible =
                 (int) byPartition.values().stream().filter(WriteSets::isVisible).count();
         var built = new TreeMap<Integer, TurnWrites>();

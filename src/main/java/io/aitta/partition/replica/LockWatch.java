@@ -5,7 +5,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.StepWanted;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -24,7 +24,7 @@ final class LockWatch {
     private final LocalReplica local;
 
     /** The turn whose locks the primary held when the current interval began; null if no interval is running. */
-    private @Nullable Turn watched;
+    private @Nullable TurnNumber watched;
 
     LockWatch(ReplicaContext node, LocalReplica local) {
         this.node = node;
@@ -52,12 +52,12 @@ final class LockWatch {
         stayed.ifPresent(this::askForStep);
     }
 
-    private Optional<Turn> lockingTurn() {
+    private Optional<TurnNumber> lockingTurn() {
         var locks = local.store().applyState().getLocks();
         return LockedKeys.holdsAny(locks) && local.isPrimary() ? Optional.of(locks.getTurn()) : Optional.empty();
     }
 
-    private void askForStep(Turn turn) {
+    private void askForStep(TurnNumber turn) {
         var coordinator = local.id().coordinator();
         var wanted =
                 StepWanted.newBuilder().setPartition(local.id().partition()).setTurn(turn);

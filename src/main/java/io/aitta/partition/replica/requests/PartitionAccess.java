@@ -15,7 +15,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -484,16 +484,16 @@ public interface PartitionAccess {
                 long term,
                 long timestampMillis,
                 SlotRange slots,
-                Turn fence,
+                TurnNumber fence,
                 boolean isLocked)
                 implements ChangesReply {
             /** A page of a partition that no transaction across partitions has reached. */
             public Page(ChangeLog.Changes changes, long index, long term, long timestampMillis, SlotRange slots) {
-                this(changes, index, term, timestampMillis, slots, Turn.getDefaultInstance(), false);
+                this(changes, index, term, timestampMillis, slots, TurnNumber.getDefaultInstance(), false);
             }
 
             public boolean hasFence() {
-                return !fence.equals(Turn.getDefaultInstance());
+                return !fence.equals(TurnNumber.getDefaultInstance());
             }
         }
 

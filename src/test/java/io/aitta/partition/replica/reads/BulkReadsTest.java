@@ -26,7 +26,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.Turn;
+import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -261,7 +261,7 @@ class BulkReadsTest {
         set("a", "before the transaction");
         before("cachingView", () -> {
             var lock = Step.newBuilder()
-                    .setTurn(Turn.newBuilder().setTerm(1).setCounter(1))
+                    .setTurn(TurnNumber.newBuilder().setTerm(1).setCounter(1))
                     .addKeys(utf8("a"));
             apply(Operations.encode(Operation.newBuilder().setStep(lock), null));
             set("b", "after the transaction");

@@ -1,4 +1,4 @@
-package io.aitta.transfer;
+package io.aitta.kv.space;
 
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;

@@ -1,7 +1,6 @@
 package io.aitta.api;
 
 import com.google.common.primitives.Ints;
-import java.util.Objects;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.GrpcSettings;
@@ -9,6 +8,7 @@ import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
@@ -41,7 +41,13 @@ public record Call(
     }
 
     private Call(long deadlineNanos, RequestContext context, int clientVersion) {
-        this(deadlineNanos, context, Reservation.NONE, "", ThreadLocalRandom.current().nextInt(), clientVersion);
+        this(
+                deadlineNanos,
+                context,
+                Reservation.NONE,
+                "",
+                ThreadLocalRandom.current().nextInt(),
+                clientVersion);
     }
 
     public Call chargedTo(Reservation reservation) {

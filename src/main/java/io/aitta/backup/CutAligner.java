@@ -1,9 +1,9 @@
 package io.aitta.backup;
 
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;
-import io.aitta.kv.space.Turns;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.OptionalLong;

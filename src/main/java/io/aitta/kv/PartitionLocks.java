@@ -1,21 +1,21 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.space.Turns;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Locks;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
-import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.LinkedHashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

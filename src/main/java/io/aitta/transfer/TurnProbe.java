@@ -1,7 +1,7 @@
 package io.aitta.transfer;
 
-import io.aitta.kv.space.Turns;
 import io.aitta.client.AittaClient;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.TurnNumber;

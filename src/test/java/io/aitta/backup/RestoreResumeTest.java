@@ -171,7 +171,9 @@ class RestoreResumeTest {
             restoreUntil(world, target, millis).resume();
 
             assertThat(target.content).isEqualTo(firstChoice.content());
-            assertThat(world.restore(Instant.ofEpochMilli(millis).toString()).content().get("a"))
+            assertThat(world.restore(Instant.ofEpochMilli(millis).toString())
+                            .content()
+                            .get("a"))
                     .as("a new restore to the same time")
                     .isEqualTo(Map.of("a", "new", "b", "new"));
         }
@@ -182,6 +184,8 @@ class RestoreResumeTest {
         try (var world = new BackupWorld(temporary)) {
             var process = followTwoPartitions(world);
             long millis = world.clockMillis();
+            // An idle log gets a batch only every 10 s.
+            world.pass(10_000);
             world.ship(process);
             var target = interruptedAt(world, millis);
 

@@ -4,7 +4,6 @@ import static io.aitta.kv.TurnWorld.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.space.Turns;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -14,6 +13,7 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.Turns;
 import io.aitta.kv.turns.TurnMessage;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;

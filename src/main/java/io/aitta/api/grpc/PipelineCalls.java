@@ -101,7 +101,7 @@ final class PipelineCalls {
                                 Reservation.NONE,
                                 rights.name(),
                                 System.identityHashCode(account),
-0),
+                                0),
                         opened.call(),
                         rights,
                         account);

@@ -229,16 +229,14 @@ final class RestorePlanner implements Closeable {
         return withLog(head, new LogEnd.AtBatch(batch), header::isAfter, checkEarly);
     }
 
-    private Plan toTime(Head head, long millis, Consumer<TableBackup> checkEarly)
-            throws IOException {
+    private Plan toTime(Head head, long millis, Consumer<TableBackup> checkEarly) throws IOException {
         boolean isLogged =
                 options.scope().table().map(head.checkpoint().scope()::includes).orElse(true);
         var ranges = isLogged
                 ? RestorableRanges.of(head, catalog, options.scope()).ranges()
                 : List.<RestorableRanges.Range>of();
         if (LogEnd.find(head, ranges, millis, options.batch()).orElse(null) instanceof LogEnd.AtTime end) {
-            return withLog(
-                    head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
+            return withLog(head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
         }
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
         throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "

@@ -33,7 +33,10 @@ final class RestoreProgress {
     record Setup(String location, String clusterId, Restore.Options options, long saveEveryBytes) {
         /** There is one file for each target, so a new restore makes the progress of an older one void. */
         Sidecar<Saved> file() {
-            String table = options.as().or(options.scope()::table).map(only -> "-" + only).orElse("");
+            String table = options.as()
+                    .or(options.scope()::table)
+                    .map(only -> "-" + only)
+                    .orElse("");
             return new Sidecar<>(
                     options.temporary().resolve("aitta-restore-" + clusterId + table + ".progress"), Saved.class);
         }

@@ -1,9 +1,9 @@
 package io.aitta.backup.restore;
 
 import io.aitta.common.Invariant;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.TurnNumber;
-import io.aitta.kv.space.Turns;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;

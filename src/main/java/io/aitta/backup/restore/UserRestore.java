@@ -34,14 +34,16 @@ final class UserRestore {
                 create(user);
             } catch (AittaException.Rejected rejected) {
                 if (rejected.reason() == ErrorReason.AUTHENTICATION_OFF) {
-                    warnings.accept("users are not restored: " + rejected.getMessage()
-                            + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
+                    warnings.accept(
+                            "users are not restored: " + rejected.getMessage()
+                                    + ", and repeat the restore with --overwrite. --tables-only does without users and scripts");
                     return;
                 } else if (rejected.reason() != ErrorReason.USER_EXISTS) {
                     throw rejected;
                 }
-                warnings.accept("user '" + user.getName() + "' is not restored: " + rejected.getMessage()
-                        + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
+                warnings.accept(
+                        "user '" + user.getName() + "' is not restored: " + rejected.getMessage()
+                                + ". To get the backup's user instead, revoke this one and repeat the restore with --overwrite");
             }
         }
     }

@@ -223,7 +223,8 @@ public final class Transport implements AutoCloseable {
         }
     }
 
-    static <Q, R> void start(ClientCall<Q, R> call, Metadata headers, Q request, int responses, ClientCall.Listener<R> listener) {
+    static <Q, R> void start(
+            ClientCall<Q, R> call, Metadata headers, Q request, int responses, ClientCall.Listener<R> listener) {
         call.start(listener, headers);
         if (responses > 0) {
             call.request(responses);

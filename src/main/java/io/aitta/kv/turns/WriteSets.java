@@ -6,8 +6,8 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.SessionRecord;
-import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.record.v1.TurnWrites;
+import io.aitta.proto.v1.TurnNumber;
 import java.util.Map;
 import java.util.TreeMap;
 

@@ -7,6 +7,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.collect.Iterators;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.api.redis.RealRedis.Current;
+import io.aitta.api.redis.RespClient;
 import io.aitta.backup.BackupSource;
 import io.aitta.backup.restore.RowsAtCut;
 import io.aitta.config.Directories;
@@ -17,9 +19,6 @@ import io.aitta.transfer.ExportFile;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.RowFormat;
 import io.grpc.ManagedChannelBuilder;
-import java.util.concurrent.CancellationException;
-import io.aitta.api.redis.RealRedis.Current;
-import io.aitta.api.redis.RespClient;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -30,6 +29,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
@@ -210,13 +210,15 @@ class WholeTransactionsTest extends LiveImportFixture {
     @Test
     void aBackupToolThatKnowsNoTurnsIsRejectedAfterTheFirstTransaction() {
         splitTable("default", 2);
-        var channel = ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
+        var channel =
+                ManagedChannelBuilder.forTarget(endpoints()).usePlaintext().build();
         try {
             var oldTool = BackupGrpc.newBlockingStub(channel);
             var rows = ReadPartitionRequest.newBuilder().setTable("default").build();
             var end = Iterators.getLast(oldTool.readPartition(rows)).getEnd();
             var changes = rows.toBuilder().setAfter(end.getPosition()).build();
-            assertThat(Iterators.getLast(oldTool.readPartition(changes)).hasEnd()).isTrue();
+            assertThat(Iterators.getLast(oldTool.readPartition(changes)).hasEnd())
+                    .isTrue();
 
             setBalances(1);
 
@@ -225,7 +227,8 @@ class WholeTransactionsTest extends LiveImportFixture {
                         .hasMessageContainingAll("transactions across partitions", "0.3.0");
             }
             var oneKey = rows.toBuilder().setKey(ByteString.copyFromUtf8("a")).build();
-            assertThat(Iterators.getLast(oldTool.readPartition(oneKey)).hasEnd()).isTrue();
+            assertThat(Iterators.getLast(oldTool.readPartition(oneKey)).hasEnd())
+                    .isTrue();
         } finally {
             channel.shutdownNow();
         }

@@ -1,5 +1,8 @@
 package io.aitta.integrations.compare;
 
+import com.google.common.collect.Maps;
+import com.google.common.collect.MultimapBuilder;
+import com.google.common.collect.Multimaps;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.Durations;
@@ -52,13 +55,13 @@ final class ApplicationCompare implements Callable<Integer> {
             names = "--duration",
             paramLabel = "TIME",
             defaultValue = "10s",
-            description = "The time to measure each application (default: ${DEFAULT-VALUE}).")
+            description = "The time of each of an application's three runs (default: ${DEFAULT-VALUE}).")
     private Duration duration;
 
     @Option(
             names = "--warm-up",
             paramLabel = "TIME",
-            defaultValue = "2m",
+            defaultValue = "4m",
             description =
                     "The limit for each system's warm-up, which has at least one round, and ends when the rate is "
                             + "level (default: ${DEFAULT-VALUE}).")
@@ -101,11 +104,12 @@ final class ApplicationCompare implements Callable<Integer> {
         Files.createDirectories(output);
         var conditions = List.of(
                 Report.format(
-                        "BullMQ %s with %d jobs in flight; %,d sessions over %d connections; %s for each. %s.",
+                        "BullMQ %s with %d jobs in flight; %,d sessions over %d connections; %d runs of %s for each. %s.",
                         BullJobs.version(),
                         IN_FLIGHT,
                         sessions,
                         IN_FLIGHT,
+                        Result.RUNS,
                         Durations.format(duration),
                         LocalDate.now()),
                 Machine.describe(Files.createDirectories(dataDir)));
@@ -159,13 +163,17 @@ final class ApplicationCompare implements Callable<Integer> {
             warmUp.addRound(round.values().stream().map(Result::perSecond).toList());
         } while (!warmUp.isLevel() && Instant.now().isBefore(begin.plus(maxWarmUp)));
         double warmUpSeconds = Duration.between(begin, Instant.now()).toMillis() / 1e3;
+        var runs = MultimapBuilder.enumKeys(Application.class).arrayListValues().<Application, Result>build();
+        for (int run = 1; run <= Result.RUNS; run++) {
+            run(server, "run " + run, duration).forEach(runs::put);
+        }
         return new ApplicationMeasurement(
                 server.name(),
                 server.settings(),
                 conditions,
                 warmUpSeconds,
                 warmUp.isLevel(),
-                run(server, "result", duration));
+                Maps.transformValues(Multimaps.asMap(runs), Result::medianOf));
     }
 
     /** Runs one application after the other. */

@@ -40,7 +40,7 @@ record ApplicationReport(Map<Contender, ApplicationMeasurement> measurements) {
 
     String markdown() {
         var text = new StringBuilder(String.join("\n", notes()));
-        text.append("\nA cell has jobs or sessions per second, and in parentheses the p50 and p99 latency in ms.\n");
+        text.append("\nA cell has the jobs or sessions per second " + Result.LEGEND + ".\n");
         text.append("A ratio above 1 means that Aitta is faster.\n\n");
         Report.header(text, List.of("application", "Aitta", "Redis", "ratio", "Kvrocks", "ratio"));
         for (Application application : Application.values()) {

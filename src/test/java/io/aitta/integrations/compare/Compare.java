@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.LocalDate;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -37,13 +36,12 @@ import picocli.CommandLine.Option;
         usageHelpWidth = 100,
         description = {
             "Benchmarks Aitta against Redis, Kvrocks and etcd on this machine, with one node and with three.",
-            "Each system runs alone, fsyncs every write, and is warmed up until its rate is level. If one fails, the "
-                    + "others are still measured.%n"
+            "Each system runs alone, fsyncs every write, and is warmed up until its rate is level. Each load then runs three times. "
+                    + "That takes about an hour in all. If one system fails, the others are still measured.%n"
         },
         footer = {
             "%nEnvironment:",
             "  COMPARE_SERVERS   where micromamba installs what is missing (default: target/compare-servers)",
-            "  JDK25_HOME        a JDK 25, instead of installing one",
             "  AITTA_JAVA_OPTS   the JVM options of Aitta's nodes (default: " + Deployment.JAVA_OPTIONS + ")",
             "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option."
         })
@@ -65,18 +63,19 @@ public final class Compare implements Callable<Integer> {
     private boolean updatesDocs;
 
     @Option(
-            names = "--time",
+            names = "--warm-up",
             paramLabel = "TIME",
-            defaultValue = "13m",
-            description = "The time for the whole run. A warm-up is cut short to keep to it, but has at least three "
-                    + "rounds, and the report says so (default: ${DEFAULT-VALUE}).")
-    private Duration time;
+            defaultValue = "8m",
+            description =
+                    "The limit for each system's warm-up, which has at least three rounds, and ends when the rate "
+                            + "is level. The report names a system that has reached the limit (default: ${DEFAULT-VALUE}).")
+    private Duration maxWarmUp;
 
     @Option(
             names = "--duration",
             paramLabel = "TIME",
-            defaultValue = "2500ms",
-            description = "The time to measure each load. A round of the warm-up runs it for a fifth of that "
+            defaultValue = "10s",
+            description = "The time of one run of a load. A round of the warm-up runs it for a tenth of that "
                     + "(default: ${DEFAULT-VALUE}).")
     private Duration duration;
 
@@ -141,26 +140,20 @@ public final class Compare implements Callable<Integer> {
         return failed.isEmpty() ? 0 : 1;
     }
 
-    /** Returns those that failed. The time that one does not need goes to those after it. */
+    /** Returns those that failed. */
     private Set<Contender> measure(Set<Contender> contenders) throws IOException, InterruptedException {
-        Instant end = Instant.now().plus(time);
         var conditions = List.of(
                 Report.format(
-                        "All nodes and the load generator on one machine. %,d keys, %d-byte values, %s for each load. %s.",
-                        keys, Trial.VALUE_BYTES, Durations.format(duration), LocalDate.now()),
+                        "All nodes and the load generator on one machine. %,d keys, %d-byte values, %d runs of %s for each load. %s.",
+                        keys, Trial.VALUE_BYTES, Measurement.Result.RUNS, Durations.format(duration), LocalDate.now()),
                 Machine.describe(Files.createDirectories(dataDir)));
         var failed = EnumSet.noneOf(Contender.class);
-        int weightLeft = contenders.stream().mapToInt(Contender::weight).sum();
         for (Contender contender : contenders) {
-            Instant now = Instant.now();
-            Duration share =
-                    Duration.between(now, end).multipliedBy(contender.weight()).dividedBy(weightLeft);
-            weightLeft -= contender.weight();
-            System.err.println(contender + ": starting, with up to " + Math.max(0, share.toSeconds()) + " s ...");
+            System.err.println(contender + ": starting ...");
             try (var servers = new Servers(contender.nodes, dataDir, output.resolve(contender + ".log"));
                     var clients = Closer.create()) {
                 new Trial(contender, deploy(contender, servers, clients), servers, keys, duration)
-                        .run(now.plus(share), conditions)
+                        .run(maxWarmUp, conditions)
                         .write(resultOf(contender));
             } catch (IOException | RuntimeException | AssertionError e) {
                 System.err.println(contender + ": FAILED: " + describe(e));
@@ -175,10 +168,13 @@ public final class Compare implements Callable<Integer> {
             case REDIS -> Deployment.redis(servers, clients);
             case KVROCKS -> Deployment.kvrocks(servers, clients);
             case ETCD -> Deployment.etcd(servers, clients);
-            case AITTA -> {
-                String jdk = System.getProperty(contender == Contender.AITTA_1_JDK25 ? "compare.jdk25" : "java.home");
-                yield Deployment.aitta(servers, clients, HOME.resolve("aitta"), Path.of(jdk), contender.tables());
-            }
+            case AITTA ->
+                Deployment.aitta(
+                        servers,
+                        clients,
+                        HOME.resolve("aitta"),
+                        Path.of(System.getProperty("java.home")),
+                        contender.tables());
         };
     }
 

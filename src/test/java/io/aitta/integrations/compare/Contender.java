@@ -10,7 +10,6 @@ enum Contender {
     KVROCKS_1(Product.KVROCKS, 1),
     ETCD_1(Product.ETCD, 1),
     AITTA_1(Product.AITTA, 1),
-    AITTA_1_JDK25(Product.AITTA, 1),
     REDIS_3(Product.REDIS, 3),
     KVROCKS_3(Product.KVROCKS, 3),
     ETCD_3(Product.ETCD, 3),
@@ -50,12 +49,6 @@ enum Contender {
         return all.stream()
                 .filter(scenario -> partitions == 1 || scenario.command.isEmpty())
                 .toList();
-    }
-
-    /** Its claim on the time of a run. A JVM needs longer to warm up, and three that share the cores longer still. */
-    int weight() {
-        int loads = tables().stream().mapToInt(table -> scenarios(table).size()).sum();
-        return loads * (this == AITTA_3 ? 4 : product == Product.AITTA ? 3 : 2);
     }
 
     /** Its name in options and files. */

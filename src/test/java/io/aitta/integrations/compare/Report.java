@@ -83,7 +83,7 @@ record Report(Map<Contender, Measurement> measurements) {
 
     String markdown() {
         var text = new StringBuilder(String.join("\n", notes()));
-        text.append("\nA cell has operations per second, and in parentheses the p50 and p99 latency in ms.\n");
+        text.append("\nA cell has the operations per second " + Result.LEGEND + ".\n");
         text.append("A ratio above 1 means that Aitta, with one partition, is faster.\n");
         for (Section section : SECTIONS) {
             text.append(format("\n### %s, one node\n\n", section.title));
@@ -91,8 +91,6 @@ record Report(Map<Contender, Measurement> measurements) {
             text.append(format("\n### %s, three nodes\n\n", section.title));
             table(text, section.scenarios, section.threeNodes);
         }
-        text.append("\n### JDK 25, one node\n\n");
-        jdkTable(text);
         text.append("\n### Settings and warm-up\n\n");
         warmUpTable(text);
         return text.toString();
@@ -134,20 +132,6 @@ record Report(Map<Contender, Measurement> measurements) {
                 }
             }
             row(text, cells);
-        }
-    }
-
-    private void jdkTable(StringBuilder text) {
-        var newer = new Column("JDK 25", Contender.AITTA_1_JDK25, 1);
-        header(text, List.of("load", "Aitta as above", "on JDK 25", "JDK 25's ratio"));
-        var ratios = new ArrayList<Double>();
-        for (Scenario scenario : Scenario.values()) {
-            Optional<Double> ratio = ratio(newer, ONE, scenario);
-            ratio.ifPresent(ratios::add);
-            row(text, List.of(scenario.label, cell(ONE, scenario), cell(newer, scenario), times(ratio)));
-        }
-        if (!ratios.isEmpty()) {
-            row(text, List.of("geometric mean", "", "", format("**%.2f×**", WarmUp.geometricMean(ratios))));
         }
     }
 

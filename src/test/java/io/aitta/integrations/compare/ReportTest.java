@@ -19,12 +19,16 @@ import org.xml.sax.InputSource;
 
 class ReportTest {
     private static final Report REPORT = new Report(new EnumMap<>(Map.of(
-            Contender.AITTA_1, measured("Aitta 0.1", true, Scenario.SET, 20_012),
-            Contender.AITTA_1_JDK25, measured("Aitta 0.1", false, Scenario.SET, 22_013),
-            Contender.REDIS_1, measured("Redis 8", true, Scenario.SET, 80_000),
-            Contender.KVROCKS_1, measured("Kvrocks 2", true, Scenario.SET, 10_000),
-            Contender.REDIS_3, measured("Redis 8", true, Scenario.SET, 40_000),
-            Contender.ETCD_1, measured("etcd 3", true, Scenario.WRITES, 5_000))));
+            Contender.AITTA_1,
+            measured("Aitta 0.1", true, Scenario.SET, 20_012),
+            Contender.REDIS_1,
+            measured("Redis 8", true, Scenario.SET, 80_000),
+            Contender.KVROCKS_1,
+            measured("Kvrocks 2", false, Scenario.SET, 10_000),
+            Contender.REDIS_3,
+            measured("Redis 8", true, Scenario.SET, 40_000),
+            Contender.ETCD_1,
+            measured("etcd 3", true, Scenario.WRITES, 5_000))));
 
     private static Measurement measured(String name, boolean level, Scenario scenario, double perSecond) {
         var results = Map.of(1, Map.of(scenario, new Result(perSecond, 400, 3_000)));
@@ -48,12 +52,16 @@ class ReportTest {
     }
 
     @Test
-    void theTablesShowTheWarmUpAndTheEffectOfJdk25() {
+    void theTablesShowTheWarmUp() {
         assertThat(REPORT.markdown())
                 .contains(
-                        "| aitta-1 | synced | 42 s | 3 | 100 | 910 |",
-                        "| aitta-1-jdk25 | synced | 42 s, **not level** |",
-                        "| geometric mean |  |  | **1.10×** |");
+                        "| aitta-1 | synced | 42 s | 3 | 100 | 910 |", "| kvrocks-1 | synced | 42 s, **not level** |");
+    }
+
+    @Test
+    void aCellShowsTheMedianRunAndTheSpread() {
+        var runs = List.of(new Result(1_100, 300, 2_000), new Result(800, 500, 4_000), new Result(1_000, 400, 3_000));
+        assertThat(Result.medianOf(runs).text()).isEqualTo("1,000 ±15 % (0.4, 3.0)");
     }
 
     @Test
@@ -62,7 +70,7 @@ class ReportTest {
                 .containsOnlyOnce("2 cores <A & B>")
                 .contains(
                         "Redis 8, Kvrocks 2, etcd 3, Aitta 0.1.",
-                        "warm-up was over: aitta-1-jdk25.",
+                        "warm-up was over: kvrocks-1.",
                         "Failed or not run: kvrocks-3, etcd-3, aitta-3.");
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import com.google.common.collect.ArrayListMultimap;
 import io.aitta.bench.Bench;
 import io.aitta.bench.BenchPlan;
 import io.aitta.bench.BenchReport;
@@ -21,7 +22,7 @@ import java.util.concurrent.TimeUnit;
  * Fills, warms up and measures one system. It throws {@link IllegalStateException} if any operation fails, because
  * errors can be faster than work.
  *
- * @param duration for which each load is measured
+ * @param duration of one run of a load
  */
 record Trial(Contender contender, Deployment deployment, Servers servers, int keys, Duration duration) {
     static final int VALUE_BYTES = 100;
@@ -29,24 +30,31 @@ record Trial(Contender contender, Deployment deployment, Servers servers, int ke
     private static final Duration FILL_TIMEOUT = Duration.ofSeconds(100);
 
     /** A round of the warm-up runs each load for this fraction of {@link #duration}. */
-    private static final int ROUND_DIVISOR = 5;
+    private static final int ROUND_DIVISOR = 10;
 
     private record Load(int partitions, Scenario scenario) {}
 
-    /** @param end the warm-up stops in time for it, level or not, but has at least {@link WarmUp#MIN_ROUNDS} */
-    Measurement run(Instant end, List<String> conditions) throws IOException, InterruptedException {
+    /** @param maxWarmUp after which the warm-up stops, level or not. It has at least {@link WarmUp#MIN_ROUNDS} */
+    Measurement run(Duration maxWarmUp, List<String> conditions) throws IOException, InterruptedException {
         var loads = new ArrayList<Load>();
         Instant begin = Instant.now();
         for (int partitions : contender.tables()) {
             contender.scenarios(partitions).forEach(scenario -> loads.add(new Load(partitions, scenario)));
             fill(new Load(partitions, contender.scenarios(partitions).get(0)));
         }
-        WarmUp warmUp = warmUp(loads, end.minus(duration.multipliedBy(loads.size())));
+        WarmUp warmUp = warmUp(loads, Instant.now().plus(maxWarmUp));
         double warmUpSeconds = Duration.between(begin, Instant.now()).toMillis() / 1e3;
+        // The loads take turns, so that the spread shows a drift of the machine.
+        var runs = ArrayListMultimap.<Load, Result>create();
+        for (int run = 0; run < Result.RUNS; run++) {
+            for (Load load : loads) {
+                runs.put(load, measure(load));
+            }
+        }
         var results = new TreeMap<Integer, Map<Scenario, Result>>();
         for (Load load : loads) {
             results.computeIfAbsent(load.partitions, partitions -> new EnumMap<>(Scenario.class))
-                    .put(load.scenario, measure(load));
+                    .put(load.scenario, Result.medianOf(runs.get(load)));
         }
         return new Measurement(
                 deployment.name(),
@@ -71,9 +79,8 @@ record Trial(Contender contender, Deployment deployment, Servers servers, int ke
     private WarmUp warmUp(List<Load> loads, Instant end) throws IOException {
         var warmUp = new WarmUp();
         Duration slice = duration.dividedBy(ROUND_DIVISOR);
-        Instant lastStart = end.minus(slice.multipliedBy(loads.size()));
         while (warmUp.rates().size() < WarmUp.MIN_ROUNDS
-                || !warmUp.isLevel() && Instant.now().isBefore(lastStart)) {
+                || !warmUp.isLevel() && Instant.now().isBefore(end)) {
             var rates = new ArrayList<Double>();
             for (Load load : loads) {
                 rates.add(run(load, slice).perSecond());

@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 public final class Await {
     private static final Duration DEFAULT_LIMIT = Duration.ofSeconds(40);
     private static final Backoff PAUSE_MILLIS = new Backoff(5, 50);
+    private static final Backoff LONG_PAUSE_MILLIS = new Backoff(100, 800);
 
     private Await() {}
 
@@ -25,19 +26,35 @@ public final class Await {
 
     /** As {@link #until(String, Duration, BooleanSupplier)}; {@code what} is evaluated only after the limit has passed. */
     public static void until(Supplier<String> what, Duration limit, BooleanSupplier condition) {
-        if (!isSo(limit, condition)) {
+        until(what, limit, PAUSE_MILLIS, condition);
+    }
+
+    /**
+     * As {@link #until(Supplier, Duration, BooleanSupplier)}, with longer pauses. This is for a lasting condition whose probe,
+     * such as {@code aitta check}, would otherwise take the CPU time that the nodes need to meet the condition.
+     */
+    public static void pollingSlowly(Supplier<String> what, Duration limit, BooleanSupplier condition) {
+        until(what, limit, LONG_PAUSE_MILLIS, condition);
+    }
+
+    private static void until(Supplier<String> what, Duration limit, Backoff pauseMillis, BooleanSupplier condition) {
+        if (!isSo(limit, pauseMillis, condition)) {
             throw new AssertionError("not within " + limit.toMillis() + " ms: " + what.get());
         }
     }
 
     /** Whether the condition comes to hold within the limit; returns as soon as it does. */
     public static boolean isSo(Duration limit, BooleanSupplier condition) {
+        return isSo(limit, PAUSE_MILLIS, condition);
+    }
+
+    private static boolean isSo(Duration limit, Backoff pauseMillis, BooleanSupplier condition) {
         long end = System.nanoTime() + limit.toNanos();
         for (int polls = 0; !condition.getAsBoolean(); polls++) {
             if (System.nanoTime() - end >= 0) {
                 return false;
             }
-            pause(PAUSE_MILLIS.delay(polls));
+            pause(pauseMillis.delay(polls));
         }
         return true;
     }

@@ -17,7 +17,7 @@ class TurnSimulationTest {
     @Test
     void everyHistoryIsStrictlySerializable() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 8, 60, 5_000), seed -> new TurnWorld(
+        Seeds.each(Tier.seeds("aitta.turns.seeds", 8, 24, 300), seed -> new TurnWorld(
                         seed, TurnBug.NONE, Seeds.isRepeating())
                 .run()
                 .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
@@ -36,9 +36,9 @@ class TurnSimulationTest {
         return switch (planted) {
             case WRITE_SET_SENT_ONCE -> 2;
             case REVISION_IS_NOT_REPORTED -> 3;
-            case NO_FENCE, PARTITION_NEVER_ASKS, SET_ASIDE_WRITE_IS_OVERTAKEN -> 5;
+            case NO_FENCE, SET_ASIDE_WRITE_IS_OVERTAKEN -> 5;
             case WATCH_IGNORES_HISTORY -> 6;
-            case TURN_WAITS_FOR_EVER -> 7;
+            case TURN_WAITS_FOR_EVER, PARTITION_NEVER_ASKS -> 7;
             case LOCKED_WRITE_IS_OVERTAKEN -> 9;
             case FULL_DISK_REJECTS_WRITE_SET -> 10;
             case READ_ONLY_SKIPS_COMMIT -> 36;

@@ -153,7 +153,7 @@ final class AdminCommands {
     /** Repeats {@code aitta check --deep} until it has compared all replicas, and asserts that they are equal. */
     static void awaitEqualReplicas(Shell shell, Duration limit) {
         var output = new AtomicReference<String>();
-        Await.until(() -> "all replicas are compared: " + output, limit, () -> {
+        Await.pollingSlowly(() -> "all replicas are compared: " + output, limit, () -> {
             var compared = shell.run("--timeout", "30s", "check", "--deep");
             output.set(compared.out() + compared.err());
             assertThat(output.get()).doesNotContainPattern(" equal, [1-9]\\d* different");

@@ -54,7 +54,7 @@ class CorruptionIT {
         for (int i = 0; i < KEYS; i++) {
             table.set(Load.bytes("key " + i), Load.bytes("value " + i)).await();
         }
-        Await.until(
+        Await.pollingSlowly(
                 () -> "the cluster is healthy: " + shell.run("check").out(),
                 LIMIT,
                 () -> shell.run("check").status() == 0);
@@ -74,7 +74,7 @@ class CorruptionIT {
         cluster.restart(n3);
 
         var told = new AtomicReference<>("");
-        Await.until(() -> "the difference is found: " + told.get(), LIMIT, () -> {
+        Await.pollingSlowly(() -> "the difference is found: " + told.get(), LIMIT, () -> {
             told.set(shell.run("-t", "t", "check", "--deep").out());
             return told.get().contains("1 different, 0 not compared");
         });
@@ -131,7 +131,7 @@ class CorruptionIT {
             return node.get("/ready").orElseThrow().body().contains("the store is corrupt");
         });
         Probes.awaitFailure(node, "/ready", "it has the last copy of single@");
-        Await.until(() -> "check names the node: " + shell.run("check").out(), LIMIT, () -> shell.run("check")
+        Await.pollingSlowly(() -> "check names the node: " + shell.run("check").out(), LIMIT, () -> shell.run("check")
                 .out()
                 .lines()
                 .anyMatch(line -> line.contains(node.id) && line.contains("it has the last copy of single@")));
@@ -222,7 +222,7 @@ class CorruptionIT {
 
     private static void awaitEqualReplicas(Shell shell) {
         var told = new AtomicReference<>("");
-        Await.until(() -> "all replicas are equal: " + told.get(), LIMIT, () -> {
+        Await.pollingSlowly(() -> "all replicas are equal: " + told.get(), LIMIT, () -> {
             var result = shell.run("-t", "t", "check", "--deep");
             told.set(result.out());
             return result.status() == 0;

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -86,6 +87,7 @@ class LostDiskIT {
     }
 
     @Test
+    @Tag("nightly")
     void twoOfThreeDisksAreDestroyedAndTheSurvivorBringsTheDataBack() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();
@@ -203,7 +205,7 @@ class LostDiskIT {
 
     private static void awaitOutput(Shell shell, String expected, String... command) {
         var output = new AtomicReference<>("");
-        Await.until(() -> "'" + expected + "' is in: " + output.get(), LIMIT, () -> {
+        Await.pollingSlowly(() -> "'" + expected + "' is in: " + output.get(), LIMIT, () -> {
             var result = shell.run(command);
             output.set(result.out() + result.err());
             return output.get().contains(expected);

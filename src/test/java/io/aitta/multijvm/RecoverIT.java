@@ -185,7 +185,7 @@ class RecoverIT {
     private static void awaitItIsRecorded(Shell shell, long epoch, Cast cast) {
         var name = TABLE + "/" + cast.partition;
         var history = new AtomicReference<>("");
-        Await.until(() -> "it is recorded: " + history.get(), LIMIT, () -> {
+        Await.pollingSlowly(() -> "it is recorded: " + history.get(), LIMIT, () -> {
             history.set(shell.run("query", "--diff", "" + epoch).out());
             return history.get()
                             .contains(name + " continues with node " + cast.survivor
@@ -196,7 +196,7 @@ class RecoverIT {
 
     private static void awaitAllAgree(Shell shell) {
         var told = new AtomicReference<>("");
-        Await.until(() -> "all replicas agree: " + told.get(), LIMIT, () -> {
+        Await.pollingSlowly(() -> "all replicas agree: " + told.get(), LIMIT, () -> {
             var result = shell.run("-t", TABLE, "check", "--deep");
             told.set(result.out() + result.err());
             return result.status() == 0 && told.get().contains(" equal, 0 different, 0 not compared\n");

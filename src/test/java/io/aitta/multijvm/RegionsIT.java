@@ -32,7 +32,7 @@ class RegionsIT {
         var shell = new Shell(east.get(0).endpoint() + "," + east.get(1).endpoint());
         succeed(shell, "region place --voters east --learners west=1 --wait --within 2m");
         assertPrimariesAndOrchestratorOn(east, cluster);
-        Await.until("a primary reports the lag of its learner", LIMIT, () -> east.stream()
+        Await.pollingSlowly(() -> "a primary reports the lag of its learner", LIMIT, () -> east.stream()
                 .anyMatch(node -> body(node, "/metrics").contains("aitta_learner_lag_seconds{")));
         stage.say("%s", succeed(shell, "region list"));
 
@@ -59,9 +59,10 @@ class RegionsIT {
         // A node that restarts now cannot join, and starts no replica. It must be a survivor nevertheless.
         east.get(1).kill();
         cluster.begin(east.get(1), cluster.nodes(), "aitta.node.zone=east");
-        Await.until("east has noticed the loss", LIMIT, () -> shell.runLine("region failover east --dry-run")
-                .out()
-                .contains("surviving nodes: n1, n2"));
+        Await.pollingSlowly(
+                () -> "east has noticed the loss",
+                LIMIT,
+                () -> shell.runLine("region failover east --dry-run").out().contains("surviving nodes: n1, n2"));
         String report = succeed(shell, "region failover east --yes-i-accept-loss");
         stage.say("%s", report);
         assertThat(report).contains("surviving nodes: n1, n2", "any write after 2", "region east accepts writes");

@@ -110,6 +110,7 @@ class SplitNetworkIT {
     }
 
     @Test
+    @Tag("nightly")
     void aNodeThatStartedAloneWhileCutOffRejoinsTheOthers() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         cluster.killAll();

@@ -190,6 +190,8 @@ final class ForcedRecovery {
     /** Moves the data directory to the cluster of the forced topology. Each step is safe to repeat after a crash. */
     private void complete(Topology forced, NodeStorage storage) {
         storage.stoppedReplicas().drop(PartitionId.META);
+        // A replica without entries may still know the old voters. It would wait for them instead of bootstrapping.
+        ForcedTopology.replacedCoordinators(forced).forEach(storage.stoppedReplicas()::drop);
         // The record of an earlier rebuild would keep the new _meta from bootstrapping.
         delete(Rebuild.lastFileIn(directory.path()));
         write(marker, "");
@@ -223,8 +225,8 @@ final class ForcedRecovery {
             lines.add(
                     "These tables may hold parts of transactions across partitions, because their partitions have lost"
                             + " different writes: " + String.join(", ", halved)
-                            + ". Check the keys that were written last, or"
-                            + " restore the tables from a backup");
+                            + ". Check the keys that were written last, or restore each table from a backup that was made"
+                            + " before this recovery: aitta restore LOCATION --table TABLE --overwrite");
         }
         return lines;
     }

@@ -195,16 +195,25 @@ final class TopologyPlacements implements Placements {
 
     @Override
     public Optional<Membership> initialVotersOf(PartitionId partition, NodeId node) {
-        if (discarded.containsKey(partition)) {
+        var now = onDisk.get();
+        if (hasDiscarded(partition, now)) {
             return Optional.empty();
         }
-        var now = onDisk.get();
         var initialVoters = isMeta(partition)
                 ? cluster.filter(known -> holdsMeta(node)).map(KnownCluster::initialVoters)
                 : now.partition(partition)
                         .filter(info -> knowsThisNode(now, node))
                         .map(PartitionInfo::initialVoters);
         return initialVoters.filter(nodes -> nodes.contains(node)).map(nodes -> new Membership(nodes, List.of()));
+    }
+
+    /** A coordinator that was replaced since the rebuild is another Raft group, in which this node has lost no vote. */
+    private boolean hasDiscarded(PartitionId partition, Topology now) {
+        Term then = discarded.get(partition);
+        return then != null
+                && now.partition(partition)
+                        .filter(group -> partition.isCoordinator() && then.isOfEarlierRecoveryEpochThan(group.term()))
+                        .isEmpty();
     }
 
     @Override

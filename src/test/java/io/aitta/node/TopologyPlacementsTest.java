@@ -1,5 +1,10 @@
 package io.aitta.node;
 
+import io.aitta.topology.rules.AdminRequests;
+import io.aitta.topology.rules.TopologyDriver;
+import io.aitta.proto.v1.TableOptions;
+import java.util.function.Function;
+import java.util.OptionalInt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
@@ -65,6 +70,30 @@ class TopologyPlacementsTest {
         assertThat(placements.isHeldBy(N1, PartitionId.META)).isTrue();
         assertThat(placements.initialVotersOf(PartitionId.META, N1)).isEmpty();
         assertThat(placements.termOf(PartitionId.META)).isEqualTo(new Term(7));
+    }
+
+    @Test
+    void aNodeThatOnceDiscardedACoordinatorBootstrapsItsReplacement() {
+        var cluster = new TopologyDriver("n1");
+        cluster.accept(AdminRequests.createTable(
+                "t", OptionalInt.of(2), OptionalInt.of(1), TableOptions.getDefaultInstance()));
+        var table = cluster.table("t").afterReplacedCoordinator();
+        var replaced = cluster.topology().toBuilder()
+                .put(table)
+                .update(table.coordinator(), lost -> lost.replacedOn(List.of(N1), table))
+                .build();
+        Function<Term, Optional<Membership>> ifDiscardedIn = term -> new TopologyPlacements(
+                        () -> replaced,
+                        () -> replaced,
+                        cluster.node("n1").incarnation(),
+                        Optional.of(BOOTSTRAPPED),
+                        Map.of(table.coordinator(), term))
+                .initialVotersOf(table.coordinator(), N1);
+
+        assertThat(ifDiscardedIn.apply(new Term(7))).contains(Membership.ofVoters(N1));
+        assertThat(ifDiscardedIn.apply(replaced.coordinatorOf("t").orElseThrow().term()))
+                .as("it has discarded a replica of the replacement")
+                .isEmpty();
     }
 
     private static TopologyPlacements placements(String incarnation, KnownCluster known) {

@@ -178,7 +178,8 @@ final class PartitionCommand extends CommandGroup {
                             .anyMatch(known -> known.getName().equals(table) && known.hasCoordinator());
             if (hasCoordinator) {
                 warn("after this recovery, table " + Text.quote(table) + " may hold parts of transactions across"
-                        + " partitions. Check the keys that were written last, or restore the table from a backup");
+                        + " partitions. Check the keys that were written last, or restore the table from a backup that"
+                        + " was made before the recovery: aitta restore LOCATION --table " + table + " --overwrite");
             }
         }
 

@@ -145,7 +145,8 @@ final class RegionFailoverCommand extends AdminCliCommand {
                 ? ""
                 : "These tables may hold parts of transactions across partitions: "
                         + String.join(", ", response.getTablesWithHalfTransactionsList())
-                        + ". Check the keys that were written last, or restore the tables from a backup.\n";
+                        + ". Check the keys that were written last, or restore each table from a backup that was made before"
+                        + " the failover: aitta restore LOCATION --table TABLE --overwrite\n";
     }
 
     private static String unfenced(FailOverResponse response) {

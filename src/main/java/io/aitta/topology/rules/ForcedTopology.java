@@ -132,6 +132,21 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         return new ForcedTopology(next.build(new Epoch(last.epoch().value() + SKIPPED_EPOCHS), clusterId), sources);
     }
 
+    /**
+     * The coordinators that the first topology of a forced cluster has replaced with empty ones. Forcing counts as a
+     * recovery of every table, so no other group has a term in its table's newest recovery epoch yet.
+     */
+    public static List<PartitionId> replacedCoordinators(Topology forced) {
+        return forced.tables().stream()
+                .flatMap(table -> forced
+                        .coordinatorOf(table.name())
+                        .filter(group -> group.term()
+                                .equals(Term.firstOfRecoveryEpoch(table.message().getRecoveries())))
+                        .stream())
+                .map(PartitionInfo::id)
+                .toList();
+    }
+
     /** The tables with a coordinator in which any group, the coordinator included, may have lost writes. */
     public List<String> tablesThatMayHaveHalfTransactions() {
         return topology.partitions().stream()

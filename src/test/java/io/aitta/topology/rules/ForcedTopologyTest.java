@@ -103,6 +103,8 @@ class ForcedTopologyTest {
         Topology forced = force(cluster.topology(), Map.of(t(0), LOWER, coordinator, SlotRange.ALL))
                 .topology();
         assertThat(forced.partition(coordinator).orElseThrow().recovering()).isTrue();
+        assertThat(ForcedTopology.replacedCoordinators(forced))
+                .containsExactly(cluster.table("default").coordinator());
         assertThat(forced.partitionsOf("t")).hasSize(2);
     }
 

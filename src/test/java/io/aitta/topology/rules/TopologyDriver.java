@@ -18,16 +18,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Applies commands to a topology, one after another. */
-final class TopologyDriver {
+public final class TopologyDriver {
     static final long NOW_MILLIS = 77;
 
     private Topology topology;
 
-    TopologyDriver(String... nodes) {
+    public TopologyDriver(String... nodes) {
         topology = TopologyStateTest.bootstrapped(nodes);
     }
 
-    Topology topology() {
+    public Topology topology() {
         return topology;
     }
 
@@ -36,7 +36,7 @@ final class TopologyDriver {
         return new TopologyCommand.ByAdmin(adminCommand, up, 3, NOW_MILLIS);
     }
 
-    void accept(Message adminCommand) {
+    public void accept(Message adminCommand) {
         accept(byAdmin(adminCommand, up()));
     }
 
@@ -65,11 +65,11 @@ final class TopologyDriver {
         return ((Decision.Rejected) TopologyState.decide(topology, command)).rejection();
     }
 
-    NodeInfo node(String id) {
+    public NodeInfo node(String id) {
         return topology.node(id(id)).orElseThrow();
     }
 
-    TableInfo table(String name) {
+    public TableInfo table(String name) {
         return topology.table(name).orElseThrow();
     }
 

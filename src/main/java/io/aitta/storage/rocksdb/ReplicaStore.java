@@ -127,16 +127,6 @@ public interface ReplicaStore {
     }
 
     /**
-     * Estimates how many keys are selected, and how large they and their values are, without the rows of
-     * collections.
-     *
-     * @param nowMillis keys that expired at or before this time are omitted if all keys are counted
-     * @return exact up to 10,000 keys. Above that, the error is mostly below a third if sizes are similar everywhere.
-     *     Overwritten or removed rows count until they are compacted
-     */
-    Estimate estimate(Selection selection, long nowMillis);
-
-    /**
      * The approximate size of a snapshot in bytes. No rows are read for this, so removed ones count until they are
      * compacted.
      */
@@ -194,6 +184,16 @@ public interface ReplicaStore {
                 int maxBytes,
                 boolean keysOnly,
                 long nowMillis);
+
+        /**
+         * Estimates how many keys are selected, and how large they and their values are, without the rows of
+         * collections.
+         *
+         * @param nowMillis keys that expired at or before this time are omitted if all keys are counted
+         * @return exact up to 10,000 keys. Above that, the error is mostly below a third if sizes are similar everywhere.
+         *     Overwritten or removed rows count until they are compacted
+         */
+        Estimate estimate(Selection selection, long nowMillis);
 
         /**
          * Reads all rows of collections and chunked strings, then all keys; both parts go bucket by bucket. Expired

@@ -8,7 +8,6 @@ import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.WrongPartition;
@@ -319,15 +318,6 @@ final class RocksReplica implements ReplicaStore {
     /** See {@link CachedRows#dirtyBytes}. */
     long[] dirtyBytes() {
         return cached.dirtyBytes();
-    }
-
-    @Override
-    public Estimate estimate(Selection selection, long nowMillis) {
-        return engine.guard().call("estimate a size", () -> {
-            try (var snapshot = withReadLock("estimate a size", () -> snapshot(true))) {
-                return SpanEstimate.of(engine, snapshot, selection, nowMillis);
-            }
-        });
     }
 
     @Override

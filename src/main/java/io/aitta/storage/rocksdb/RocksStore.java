@@ -249,7 +249,7 @@ public final class RocksStore implements Store {
      */
     ReplicaStore.View viewOf(RowSnapshot snapshot) {
         openSnapshots.add(snapshot);
-        return new RocksView(engine.guard(), snapshot, openSnapshots::remove);
+        return new RocksView(engine, snapshot, openSnapshots::remove);
     }
 
     @Override

@@ -33,6 +33,7 @@ final class RocksView implements ReplicaStore.View {
     /** The approximate size of the rows that one call of a scan reads, even if it returns only their keys. */
     static final int READ_BYTES = 16 << 20;
 
+    private final Engine engine;
     private final CloseGuard guard;
     private final RowSnapshot snapshot;
     private final Consumer<RowSnapshot> onClose;
@@ -44,8 +45,9 @@ final class RocksView implements ReplicaStore.View {
      */
     private byte @Nullable [] lastRowRead;
 
-    RocksView(CloseGuard guard, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
-        this.guard = guard;
+    RocksView(Engine engine, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
+        this.engine = engine;
+        this.guard = engine.guard();
         this.snapshot = snapshot;
         this.onClose = onClose;
     }
@@ -106,6 +108,11 @@ final class RocksView implements ReplicaStore.View {
             }
             return new ReplicaStore.Page(rows, null);
         });
+    }
+
+    @Override
+    public ReplicaStore.Estimate estimate(Selection selection, long nowMillis) {
+        return guard.call("estimate a size", () -> SpanEstimate.of(engine, snapshot, selection, nowMillis));
     }
 
     @Override

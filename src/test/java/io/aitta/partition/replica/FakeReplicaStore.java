@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -142,11 +141,6 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     @Override
     public long snapshotBytes() {
         throw new UnsupportedOperationException("copyBytes");
-    }
-
-    @Override
-    public Estimate estimate(Selection selection, long nowMillis) {
-        throw new UnsupportedOperationException();
     }
 
     @Override

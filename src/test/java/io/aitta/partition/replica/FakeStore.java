@@ -3,7 +3,6 @@ package io.aitta.partition.replica;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
@@ -106,11 +105,6 @@ public final class FakeStore implements ReplicaStore {
     @Override
     public long snapshotBytes() {
         throw new UnsupportedOperationException("copyBytes");
-    }
-
-    @Override
-    public Estimate estimate(Selection selection, long nowMillis) {
-        throw new UnsupportedOperationException("estimate");
     }
 
     @Override

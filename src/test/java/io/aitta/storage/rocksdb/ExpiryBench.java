@@ -55,8 +55,10 @@ final class ExpiryBench {
         }
         print("beside expiry ", beside);
         print("removals      ", removals);
-        System.out.println("next to expire: " + replica.nextExpiryMillis() + ", left: "
-                + replica.estimate(Selection.of(KeySpan.ofPrefix(key("expiring-"))), EXPIRED));
+        try (var view = replica.view()) {
+            System.out.println("next to expire: " + replica.nextExpiryMillis() + ", left: "
+                    + view.estimate(Selection.of(KeySpan.ofPrefix(key("expiring-"))), EXPIRED));
+        }
     }
 
     private List<Long> clientBatches(int count) {

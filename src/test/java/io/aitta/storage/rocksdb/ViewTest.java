@@ -185,12 +185,18 @@ class ViewTest {
                 replica,
                 1000,
                 List.of(set("a", "1"), Operations.set(utf8("b"), utf8("22"), 10, null), set("c", "333")));
-        assertThat(replica.estimate(Selection.of(KeySpan.ALL), 1009))
+        assertThat(estimate(Selection.of(KeySpan.ALL), 1009))
                 .isEqualTo(new ReplicaStore.Estimate(3, 9, 1, 1, true));
-        assertThat(replica.estimate(Selection.of(KeySpan.ALL), 1010))
+        assertThat(estimate(Selection.of(KeySpan.ALL), 1010))
                 .isEqualTo(new ReplicaStore.Estimate(2, 6, 0, 0, true));
-        assertThat(replica.estimate(Selection.of(span("b", "c")), 1))
+        assertThat(estimate(Selection.of(span("b", "c")), 1))
                 .isEqualTo(new ReplicaStore.Estimate(1, 3, 1, 1009, true));
+    }
+
+    private ReplicaStore.Estimate estimate(Selection selection, long nowMillis) {
+        try (var view = replica.view()) {
+            return view.estimate(selection, nowMillis);
+        }
     }
 
     @Test
@@ -201,11 +207,11 @@ class ViewTest {
             if (flushed) {
                 store.flush();
             }
-            var all = replica.estimate(Selection.of(KeySpan.ALL), 1);
+            var all = estimate(Selection.of(KeySpan.ALL), 1);
             assertThat(all.exact()).isFalse();
             assertThat((double) all.keys()).isBetween(keys * 0.85, keys * 1.15);
             assertThat((double) all.bytes() / all.keys()).isBetween(111.0, 113.0);
-            var half = replica.estimate(Selection.of(span("key-00030000", "")), 1);
+            var half = estimate(Selection.of(span("key-00030000", "")), 1);
             assertThat((double) half.keys()).isBetween(keys * 0.42, keys * 0.58);
         }
     }

@@ -164,9 +164,10 @@ public final class BulkReads implements BulkReader {
     private void withSnapshot(
             LocalReplica replica, Query query, ReadLevel level, Taken taken, Consumer<Optional<BulkReply>> then) {
         if (taken instanceof Taken.Acquired acquired) {
-            Supplier<Optional<BulkReply>> read = () -> query instanceof ScanQuery scan
-                    ? scan(replica, scan, level, acquired.snapshot())
-                    : count(replica, (Query.Count) query, level);
+            Supplier<Optional<BulkReply>> read = () -> viewFor(replica, query, level, acquired.snapshot())
+                    .map(view -> query instanceof ScanQuery scan
+                            ? scan(replica, scan, view, acquired.snapshot())
+                            : count(replica, (Query.Count) query, view));
             execute(executorForRows(), replica, read, reply -> {
                 // Release the snapshot before responding, because the request for the next page may come immediately.
                 giveBack(acquired.snapshot(), query, reply.orElse(null));
@@ -197,24 +198,28 @@ public final class BulkReads implements BulkReader {
         }
     }
 
-    private static Optional<BulkReply> scan(LocalReplica replica, ScanQuery query, ReadLevel level, Snapshot snapshot) {
+    /**
+     * Opens the snapshot's view, unless an earlier page has. Empty if the query must begin again, because the replica may
+     * no longer serve it, or because a key was locked while the query waited for its thread.
+     */
+    private static Optional<ReplicaStore.View> viewFor(
+            LocalReplica replica, Query query, ReadLevel level, Snapshot snapshot) {
         if (snapshot.view() == null) {
             replica.reads()
-                    .read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
+                    .read(level, leased -> open(replica.store(), query), ReplicaStore.View::close)
                     .ifPresent(snapshot::opened);
         }
-        var view = snapshot.view();
-        if (view == null) {
-            return Optional.empty();
-        }
+        return Optional.ofNullable(snapshot.view())
+                .filter(view -> !query.snapshot().isEmpty()
+                        || !ReadGate.meetsLock(
+                                query, level, new LockedKeys(view.applyState().getLocks())));
+    }
+
+    private static BulkReply scan(LocalReplica replica, ScanQuery query, ReplicaStore.View view, Snapshot snapshot) {
         var applied = view.applyState();
-        if (query.snapshot().isEmpty() && ReadGate.meetsLock(query, level, new LockedKeys(applied.getLocks()))) {
-            // A key was locked while the scan waited for its thread. The scan begins again, and waits for the release.
-            return Optional.empty();
-        }
         if (!query.everything()
                 && !SlotRanges.of(applied).contains(query.selection().slots())) {
-            return Optional.of(misrouted(replica, query.selection()));
+            return misrouted(replica, query.selection());
         }
         int maxRows = Math.min(query.maxRows(), MAX_ROWS);
         int maxBytes = Math.min(query.maxBytes(), MAX_BYTES);
@@ -229,18 +234,21 @@ public final class BulkReads implements BulkReader {
                         query.keysOnly(),
                         replica.nowMillis());
         String name = page.next() == null ? "" : new SnapshotId(replica.node(), snapshot.number()).toString();
-        return Optional.of(new ScanReply.Page(
+        return new ScanReply.Page(
                 page,
                 name,
                 applied.getAppliedIndex(),
                 applied.getAppliedTerm(),
                 applied.getTimestampMillis(),
-                SlotRanges.of(applied)));
+                SlotRanges.of(applied));
     }
 
     /** A scan of a whole table reads each block once, and must not displace clients' data from the cache. */
-    private static ReplicaStore.View open(ReplicaStore store, Selection selection) {
-        return selection.span().equals(KeySpan.ALL) && !selection.ordered() ? store.view() : store.cachingView();
+    private static ReplicaStore.View open(ReplicaStore store, Query query) {
+        boolean readsAll = query instanceof ScanQuery scan
+                && scan.selection().span().equals(KeySpan.ALL)
+                && !scan.selection().ordered();
+        return readsAll ? store.view() : store.cachingView();
     }
 
     private static Rejection misrouted(LocalReplica replica, Selection selection) {
@@ -257,20 +265,11 @@ public final class BulkReads implements BulkReader {
                 .isPresent();
     }
 
-    private static Optional<BulkReply> count(LocalReplica replica, Query.Count query, ReadLevel level) {
-        return replica.reads()
-                .read(
-                        level,
-                        leased -> {
-                            var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
-                            // Check the slots after estimating, because a split may be applied at any time.
-                            return SlotRanges.of(replica.store().applyState())
-                                            .contains(query.selection().slots())
-                                    ? new CountReply.Counted(
-                                            estimate, replica.progress().newestIndex())
-                                    : misrouted(replica, query.selection());
-                        },
-                        unused -> {});
+    private static BulkReply count(LocalReplica replica, Query.Count query, ReplicaStore.View view) {
+        var applied = view.applyState();
+        return SlotRanges.of(applied).contains(query.selection().slots())
+                ? new CountReply.Counted(view.estimate(query.selection(), replica.nowMillis()), applied.getAppliedIndex())
+                : misrouted(replica, query.selection());
     }
 
     // ---- changes ------------------------------------------------------------------------------------------------

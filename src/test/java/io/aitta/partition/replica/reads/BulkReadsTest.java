@@ -258,6 +258,22 @@ class BulkReadsTest {
     /** The snapshot would have a write that has followed a transaction across partitions, and yet miss the transaction. */
     @Test
     void aScanDoesNotUseASnapshotInWhichAKeyIsLocked() {
+        lockAndWriteJustBeforeEachSnapshot();
+        var all = query(KeySpan.ALL, null, 10, "", false);
+        assertThat(scan(all, new ReadLevel.Session(1)))
+                .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+        assertThat(keys((ScanReply.Page) scan(all, ReadLevel.EVENTUAL))).containsExactly("a", "b");
+    }
+
+    @Test
+    void aCountDoesNotUseASnapshotInWhichAKeyIsLocked() {
+        lockAndWriteJustBeforeEachSnapshot();
+        assertThat(count(new ReadLevel.Session(1))).isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+        assertThat(((CountReply.Counted) count(ReadLevel.EVENTUAL)).estimate().keys())
+                .isEqualTo(2);
+    }
+
+    private void lockAndWriteJustBeforeEachSnapshot() {
         set("a", "before the transaction");
         before("cachingView", () -> {
             var lock = Step.newBuilder()
@@ -267,10 +283,6 @@ class BulkReadsTest {
             set("b", "after the transaction");
         });
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
-        var all = query(KeySpan.ALL, null, 10, "", false);
-        assertThat(scan(all, new ReadLevel.Session(1)))
-                .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
-        assertThat(keys((ScanReply.Page) scan(all, ReadLevel.EVENTUAL))).containsExactly("a", "b");
     }
 
     /** Replaces the replica by a primary whose store runs an action before each call of a method. */
@@ -299,7 +311,7 @@ class BulkReadsTest {
     @Test
     void theIndexOfACountIsNotOlderThanTheCountedData() {
         set("a", "1");
-        before("estimate", () -> set("b", "1"));
+        before("cachingView", () -> set("b", "1"));
         var counted = (CountReply.Counted) count(ReadLevel.STRONG);
         assertThat(counted.estimate().keys()).isEqualTo(2);
         assertThat(counted.index()).isEqualTo(2);

@@ -150,6 +150,11 @@ class OpenScansTest {
         }
 
         @Override
+        public ReplicaStore.Estimate estimate(Selection selection, long nowMillis) {
+            throw new AssertionError("nobody counts here");
+        }
+
+        @Override
         public ReplicaStore.Page everything(Selection selection, ByteString after, int maxRows, int maxBytes) {
             throw new AssertionError("nobody reads everything here");
         }

@@ -440,25 +440,18 @@ class RedisServerTest {
 
     /** Each partition has few keys, so its own count is exact. But the coordinator would have to read their values. */
     @Test
-    void dbsizeOfASplitDatabaseWithLargeValuesFollowsTheSameSetting() throws Exception {
+    void aSplitDatabaseWithLargeValuesIsCountedAndListedWithoutItsCoordinator() throws Exception {
         var topology = FakeTopology.of(3, "default", 2).toBuilder();
         topology.getTablesBuilder(0)
                 .setSharded(false)
                 .setCoordinator(topology.getPartitions(0).toBuilder().setPartition(PartitionId.COORDINATOR));
-        for (boolean estimates : List.of(false, true)) {
-            var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), estimates, false);
-            try (var node = new OpenRedisServer(topology.build(), PortSecurity.NONE, settings, Duration.ofMinutes(2));
-                    var redis = node.client()) {
-                var size = new Estimate(2_500, 30 << 20, 0, 0, true);
-                node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 7);
-                if (estimates) {
-                    assertThat(redis.call("DBSIZE")).isEqualTo(5_000L);
-                } else {
-                    assertThat(redis.call("DBSIZE"))
-                            .asString()
-                            .contains("split", "5000 keys and 60 MiB", "aitta.redis.estimate-dbsize");
-                }
-            }
+        var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), false, false);
+        try (var node = new OpenRedisServer(topology.build(), PortSecurity.NONE, settings, Duration.ofMinutes(2));
+                var redis = node.client()) {
+            var size = new Estimate(2_500, 30 << 20, 0, 0, true);
+            node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 7);
+            assertThat(redis.call("DBSIZE")).isEqualTo(5_000L);
+            assertThat(redis.call("KEYS", "*")).isEqualTo(List.of());
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.Eventually;
@@ -33,6 +34,48 @@ class SplitTableTest extends RedisNodeFixture {
         expect(redis, "OK", "QUEUED", "QUEUED", "QUEUED", "[1, 2, [1, 2]]", "2", "[d]");
         send(redis, "RPUSH list a d", "SORT_RO list BY * DESC GET *", "MULTI", "FLUSHDB", "SET b 1", "EXEC", "KEYS *");
         expect(redis, "2", "[2, 1]", "OK", "QUEUED", "QUEUED", "[OK, OK]", "[b]");
+    }
+
+    /** The values are more than a transaction may read. */
+    @Test
+    @Tag("slow")
+    void commandsOnAllKeysWorkInATableThatIsTooLargeToLock() {
+        var redis = connectToSplitTable();
+        int keys = Integer.getInteger("aitta.split.keys", 10_000);
+        String fill = "for n = ARGV[1], ARGV[1] + 999 do redis.call('set', KEYS[1] .. n, string.rep('v', ARGV[2])) end";
+        for (int first = 0; first < keys; first += 1_000) {
+            assertThat(redis.call("EVAL", fill, "1", "{" + first + "}", "" + first, "" + (80 << 20) / keys))
+                    .isNull();
+        }
+        assertThat(redis.call("DBSIZE")).isEqualTo((long) keys);
+        assertThat((List<?>) redis.call("KEYS", "*")).hasSize(keys);
+        assertThat(redis.call("INFO", "keyspace")).asString().containsPattern("keys=[1-9]");
+        assertThat(redis.call("RANDOMKEY")).asString().startsWith("{");
+        assertThat((List<?>) ((List<?>) redis.call("SCAN", "0", "COUNT", "100")).get(1))
+                .hasSize(100);
+        expect(send(redis, "FLUSHDB", "DBSIZE"), "OK", "0");
+    }
+
+    /** Every turn locks a key of each of these partitions, and a scan or a count cannot begin while one is locked. */
+    @Test
+    @Tag("slow")
+    void commandsOnAllKeysAreServedBetweenTransactions() {
+        var redis = connectToSplitTable();
+        redis.call("MSET", "a", "1", "b", "1", "c", "1");
+        var continues = new AtomicBoolean(true);
+        var loads = Stream.generate(this::connect)
+                .limit(4)
+                .map(writer -> repeat(continues, round -> expect(send(writer, "MSET a 2 b 2 c 2"), "OK")))
+                .toList();
+        try {
+            for (int round = 0; round < Integer.getInteger("aitta.split.rounds", 10); round++) {
+                expect(send(redis, "DBSIZE", "KEYS a*", "SCAN 0 MATCH b*"), "3", "[a]", "[0, [b]]");
+                assertThat(redis.call("RANDOMKEY")).isIn("a", "b", "c");
+            }
+        } finally {
+            continues.set(false);
+        }
+        loads.forEach(CompletableFuture::join);
     }
 
     @Test

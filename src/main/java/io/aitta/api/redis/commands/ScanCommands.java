@@ -1,5 +1,6 @@
 package io.aitta.api.redis.commands;
 
+import io.aitta.kv.rows.Chunks;
 import com.google.protobuf.ByteString;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.redis.CommandPlanner;
@@ -42,6 +43,12 @@ public final class ScanCommands {
     private static final int RANDOM_ROWS = 128;
 
     private static final int KEY_OVERHEAD_BYTES = 56;
+
+    /** The coordinator locks the whole table while it reads the keys, so that must not take long. */
+    private static final long MAX_LOCKED_KEYS = 100_000;
+
+    /** The coordinator reads the values too, and has a limit of twice this size. */
+    private static final long MAX_LOCKED_BYTES = 32 << 20;
 
     private ScanCommands() {}
 
@@ -127,17 +134,33 @@ public final class ScanCommands {
      * partitions are not taken at one point in time. A Redis Cluster does not promise one state, and neither does a replica.
      */
     static boolean needsCoordinator(Request request) {
-        return request.table().isSplitSingleRedis()
-                && request.client.readLevel() == ReadLevel.STRONG
-                && !request.isQueued();
+        return request.table().isSplitSingleRedis() && request.client.readLevel() == ReadLevel.STRONG;
+    }
+
+    /** Whether the coordinator may read so many keys. More keys are read from one snapshot of each partition. */
+    static boolean fitsCoordinator(Estimate size) {
+        return size.keys() <= MAX_LOCKED_KEYS && scannedBytes(size) <= MAX_LOCKED_BYTES;
+    }
+
+    /** A scan reads the values too, except for the chunks of large strings. */
+    static long scannedBytes(Estimate size) {
+        return Math.min(size.bytes(), size.keys() * Chunks.MAX_UNCHUNKED);
     }
 
     public static Plan keys(Request request) {
-        if (needsCoordinator(request)) {
-            return CommandPlanner.plan(request, DataCommands.named("keys"));
-        }
         var pattern = new Glob(request.raw(1));
         var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
+        if (!needsCoordinator(request)) {
+            return keysInSnapshots(request, pattern, span);
+        }
+        return new Plan.Later(() -> reader(request, ReadLevel.STRONG)
+                .count(span, request.services.deadline())
+                .thenApply(size -> fitsCoordinator(size)
+                        ? CommandPlanner.plan(request, DataCommands.named("keys"))
+                        : keysInSnapshots(request, pattern, span)));
+    }
+
+    private static Plan keysInSnapshots(Request request, Glob pattern, KeySpan span) {
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
         Consumer<List<Row>> visitor = rows -> {

@@ -7,7 +7,6 @@ import io.aitta.api.redis.Request;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
@@ -24,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * arrive during a scan share the following scan.
  *
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
- * large to scan gets an error, unless the operator has chosen estimates. A table that has several partitions and presents
- * itself as a single Redis is counted by its coordinator, so that the count is that of one state. Thread-safe.
+ * large to scan gets an error, unless the operator has chosen estimates. A small table that has several partitions and
+ * presents itself as a single Redis is counted by its coordinator, so that the count is that of one state. Thread-safe.
  */
 public final class SizeCommand {
     /**
@@ -36,12 +35,6 @@ public final class SizeCommand {
 
     /** The same kind of bound in bytes. A scan reads the values too, except for the chunks of large strings. */
     private static final long MAX_BYTES_PER_SECOND = 1L << 30;
-
-    /** The coordinator locks the whole table while it counts, so it must not take long. */
-    private static final long MAX_LOCKED_KEYS = 100_000;
-
-    /** The coordinator reads the values too, and has a limit of twice this size. */
-    private static final long MAX_LOCKED_BYTES = 32 << 20;
 
     private static final String ADVICE = "DBSIZE counts them all. INFO keyspace has an estimate, and DBSIZE replies"
             + " with that estimate if aitta.redis.estimate-dbsize is on";
@@ -60,46 +53,30 @@ public final class SizeCommand {
     }
 
     Plan plan(Request request) {
-        if (ScanCommands.needsCoordinator(request)) {
-            return new Plan.Later(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
-                    .thenApply(total -> atCoordinator(request, total)));
-        }
-        var table = request.table().id(0);
-        return new Plan.Async(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
-                .thenCompose(total -> {
-                    if (total.exact() || estimates) {
-                        return CompletableFuture.completedFuture(total.keys());
-                    } else if (isTooLargeToScan(total, request.services.node().deadline())) {
-                        throw tooManyKeys(total);
-                    }
-                    return joinNextScan(table, request);
-                })
-                .thenApply(Reply::integer));
+        return new Plan.Later(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
+                .thenCompose(total -> plan(request, total)));
     }
 
-    private Plan atCoordinator(Request request, Estimate total) {
-        boolean isTooLarge = total.keys() > MAX_LOCKED_KEYS || scannedBytes(total) > MAX_LOCKED_BYTES;
-        if (estimates && (isTooLarge || !total.exact())) {
-            return Reply.integer(total.keys());
-        } else if (isTooLarge) {
-            throw RedisException.limit("a split database is locked while its keys are counted, so it may have at most "
-                    + MAX_LOCKED_KEYS + " keys and " + (MAX_LOCKED_BYTES >> 20) + " MiB, but has about " + total.keys()
-                    + " keys and " + (scannedBytes(total) >> 20) + " MiB: " + ADVICE);
+    private CompletableFuture<Plan> plan(Request request, Estimate total) {
+        if (estimates && !total.exact()) {
+            return CompletableFuture.completedFuture(Reply.integer(total.keys()));
+        } else if (ScanCommands.needsCoordinator(request) && ScanCommands.fitsCoordinator(total)) {
+            return CompletableFuture.completedFuture(CommandPlanner.plan(request, DataCommands.named("dbsize")));
+        } else if (total.exact()) {
+            return CompletableFuture.completedFuture(Reply.integer(total.keys()));
+        } else if (isTooLargeToScan(total, request.services.node().deadline())) {
+            throw tooManyKeys(total);
         }
-        return CommandPlanner.plan(request, DataCommands.named("dbsize"));
+        return joinNextScan(request.table().id(0), request).thenApply(Reply::integer);
     }
 
     private static RedisException tooManyKeys(Estimate total) {
         return RedisException.limit("the table has about " + total.keys() + " keys: " + ADVICE);
     }
 
-    private static long scannedBytes(Estimate total) {
-        return Math.min(total.bytes(), total.keys() * Chunks.MAX_UNCHUNKED);
-    }
-
     private static boolean isTooLargeToScan(Estimate total, Duration deadline) {
         double seconds = deadline.toMillis() / 1e3;
-        return total.keys() > MAX_KEYS_PER_SECOND * seconds || scannedBytes(total) > MAX_BYTES_PER_SECOND * seconds;
+        return total.keys() > MAX_KEYS_PER_SECOND * seconds || ScanCommands.scannedBytes(total) > MAX_BYTES_PER_SECOND * seconds;
     }
 
     /**

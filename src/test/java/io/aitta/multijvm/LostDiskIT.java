@@ -75,7 +75,7 @@ class LostDiskIT {
                             == 3);
             stage.say("it has rejoined with an empty disk");
             load.awaitProgress();
-            awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
+            awaitOutput(shell, "4 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
 
             giveDiskTo(victim, disk);
             cluster.begin(victim);
@@ -116,7 +116,7 @@ class LostDiskIT {
                         .setName("t")
                         .setPartitions(3)
                         .build());
-        awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
+        awaitOutput(shell, "4 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
         survivor.kill();
         Files.write(topology, beforeSplit);
         long lostVersion = table.set("late", "lost").await();
@@ -157,7 +157,7 @@ class LostDiskIT {
         cluster.begin(first);
         cluster.awaitReady(cluster.nodes());
         commands.awaitSettled();
-        awaitOutput(shell, "3 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
+        awaitOutput(shell, "4 equal, 0 different, 0 not compared", "-t", "t", "check", "--deep");
         stage.say("all partitions have three replicas again");
 
         String clusterId = cluster.topology().getClusterId();

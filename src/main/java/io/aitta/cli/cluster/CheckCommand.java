@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import java.util.stream.IntStream;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
@@ -106,10 +107,10 @@ final class CheckCommand extends CliCommand {
             throw CommandException.notFound(
                     "there is no table " + Text.quote(tableOption().orElse("")));
         }
-        int all = tables.stream().mapToInt(Table::getPartitions).sum();
+        int all = tables.stream().mapToInt(table -> groupsOf(table).size()).sum();
         var compared = new ArrayList<Comparison>(all);
         for (Table table : tables) {
-            for (int partition = 0; partition < table.getPartitions(); partition++) {
+            for (int partition : groupsOf(table)) {
                 var response = compare(table.getName(), partition);
                 for (int attempt = 1; attempt < attempts && isIncomplete(response); attempt++) {
                     response = compare(table.getName(), partition);
@@ -119,6 +120,14 @@ final class CheckCommand extends CliCommand {
             }
         }
         return compared;
+    }
+
+    /** The numbers of a table's partitions, and that of its coordinator, which stores the changes that it has yet to deliver. */
+    private static List<Integer> groupsOf(Table table) {
+        var coordinator = table.hasCoordinator() ? IntStream.of(table.getCoordinator().getPartition()) : IntStream.empty();
+        return IntStream.concat(IntStream.range(0, table.getPartitions()), coordinator)
+                .boxed()
+                .toList();
     }
 
     private static boolean isIncomplete(CompareReplicasResponse response) {

@@ -121,6 +121,15 @@ class CheckCommandTest extends SingleNodeFixture {
     }
 
     @Test
+    void theCoordinatorOfATableIsComparedToo() {
+        var table = aitta.createTable(2);
+        table.execute("MSET", "a", "1", "b", "2").await();
+
+        assertThat(shell.run("-t", table.name(), "check", "--deep").out())
+                .contains("3 partitions: 3 equal, 0 different, 0 not compared");
+    }
+
+    @Test
     void replicasAreComparedPartitionByPartitionUntilEachIsDone() throws Exception {
         proxy.stub(CheckClusterRequest.class, HEALTHY);
         proxy.stub(

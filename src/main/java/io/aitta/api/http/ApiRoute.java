@@ -136,6 +136,11 @@ public record ApiRoute(
         return calls.call(rpc, request, call);
     }
 
+    /** Whether the route belongs to the {@code Kv} service, and not to administration. */
+    boolean isForData() {
+        return rpc.getFile().equals(KvProto.getDescriptor());
+    }
+
     /** Whether the route reads or writes one key. The key is the rest of the path, slashes included. */
     boolean isForKey() {
         return path.endsWith(KEY);

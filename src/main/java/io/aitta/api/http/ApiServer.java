@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
  * or the error ({@link ApiException}) to JSON. The JSON uses the field names of the .proto file and includes fields
  * with default values. 64-bit numbers are strings, as usual in protobuf's JSON.
  *
- * <p>Requests for a key carry raw bytes ({@link KeyCodec}). Like those at the other ports, they pass
+ * <p>Requests for a key carry raw bytes ({@link KeyCodec}). Like those at the other ports, they and transactions pass
  * {@link AdmissionControl} and are counted in the metrics. Administration is exempt, so that it works on an overloaded
  * node. Thread-safe.
  */
@@ -88,7 +88,7 @@ final class ApiServer {
     private final RequestBodies bodies;
     private final AdmissionControl admission;
     private final RequestRecorder recorder;
-    /** The request metrics of the routes that read or write a key, by route name. */
+    /** The request metrics of the routes that read or write data, by route name. */
     private final Map<String, RequestMetrics.Operation> operations;
 
     /**
@@ -103,6 +103,10 @@ final class ApiServer {
         ByteString variable(String name) {
             return variables.get(route.variables().indexOf(name));
         }
+
+        List<String> texts() {
+            return variables.stream().map(ByteString::toStringUtf8).toList();
+        }
     }
 
     ApiServer(HttpServer.Services services, Materializer materializer) {
@@ -113,7 +117,7 @@ final class ApiServer {
         this.admission = services.admission();
         this.recorder = services.recorder();
         this.operations = routes.stream()
-                .filter(ApiRoute::isForKey)
+                .filter(ApiRoute::isForData)
                 .collect(Collectors.toMap(
                         ApiRoute::name,
                         route -> recorder.operation(
@@ -156,7 +160,7 @@ final class ApiServer {
                 .ifPresent(header -> header.timeoutAccess().updateHandler(late -> response(TIMED_OUT)));
         try {
             Found found = routeOf(request).orElseThrow(() -> noRoute(request));
-            return found.route.isForKey() ? handleKey(found, request, account) : handleJson(found, request);
+            return found.route.isForData() ? handleData(found, request, account) : handleJson(found, request);
         } catch (RuntimeException failure) {
             return reject(request, toApiException(failure));
         }
@@ -168,7 +172,7 @@ final class ApiServer {
      */
     CompletionStage<Responded> reject(HttpRequest request, ApiException error) {
         routeOf(request)
-                .filter(found -> found.route.isForKey())
+                .filter(found -> found.route.isForData())
                 .ifPresent(found -> recorder.failed(context(found, request), error));
         return bodies.discard(request).thenApply(discarded -> failed(Optional.empty(), error));
     }
@@ -176,15 +180,9 @@ final class ApiServer {
     /** @throws ApiException if the request is rejected before its body is read */
     private CompletionStage<Responded> handleJson(Found found, HttpRequest request) {
         Duration timeout = timeout(request);
-        if (!request.entity().isKnownEmpty()
-                && !request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
-            throw ApiException.of(
-                    ErrorReason.NOT_JSON,
-                    "the body must be JSON: send it with Content-Type: application/json (curl --json)");
-        }
-        var variables = found.variables.stream().map(ByteString::toStringUtf8).toList();
+        requireJson(request);
         return bodies.read(request, MAX_BODY_BYTES, timeout, BODY_TOO_LARGE)
-                .thenApply(body -> RequestReader.read(found.route, variables, parameters(request), body.toStringUtf8()))
+                .thenApply(body -> RequestReader.read(found.route, found.texts(), parameters(request), body.toStringUtf8()))
                 .thenCompose(message -> CompletableFuture.completedFuture(message)
                         .thenCompose(parsed -> found.route.respond(parsed, Call.ofOtherPort(deadlineNanos(timeout))))
                         .thenApply(reply -> done(Optional.of(message), json(reply)))
@@ -192,28 +190,52 @@ final class ApiServer {
                 .exceptionally(failure -> failed(Optional.empty(), failure));
     }
 
+    private static void requireJson(HttpRequest request) {
+        if (!request.entity().isKnownEmpty()
+                && !request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
+            throw ApiException.of(
+                    ErrorReason.NOT_JSON,
+                    "the body must be JSON: send it with Content-Type: application/json (curl --json)");
+        }
+    }
+
+    private DataCodec codec(Found found, HttpRequest request) {
+        if (!found.route.isForKey()) {
+            requireJson(request);
+            return new JsonCodec(found.route, found.texts(), parameters(request));
+        }
+        String table = found.variable("table").toStringUtf8();
+        int maxBytes = admission.limits().valueBytes();
+        return new KeyCodec(found.route.method(), table, found.variable("key"), maxBytes, request, parameters(request));
+    }
+
     /** @throws ApiException if the request is rejected before its body is read */
-    private CompletionStage<Responded> handleKey(Found found, HttpRequest request, Account account) {
+    private CompletionStage<Responded> handleData(Found found, HttpRequest request, Account account) {
         Duration timeout = timeout(request);
         RequestContext context = context(found, request);
-        var codec = new KeyCodec(found.route.method(), request, parameters(request));
-        int maxBytes = admission.limits().valueBytes();
-        var tooLarge = ApiException.inField(
-                ErrorReason.VALUE_TOO_LARGE,
-                "value",
-                "the value is larger than aitta.limits.value-bytes = " + maxBytes);
+        var codec = codec(found, request);
+        int maxBytes = codec.maxBodyBytes();
         admission.enter(false);
         // An upload gets a memory account of its own. If the budget evicts it, the connection survives and the client
         // gets status 429, which tells it that nothing was written.
         var upload = admission.memory().open("the HTTP upload from " + AuditLog.from(request), 0);
         upload.authenticated();
-        upload.reserve().add(Math.min(request.entity().getContentLengthOption().orElse(maxBytes), maxBytes));
-        return bodies.read(request, maxBytes, timeout, tooLarge, upload.evicted())
-                .thenApply(body -> codec.request(found.variable("table").toStringUtf8(), found.variable("key"), body))
+        var memory = upload.reserve();
+        memory.add(Math.min(request.entity().getContentLengthOption().orElse(maxBytes), maxBytes));
+        return bodies.read(request, maxBytes, timeout, codec.bodyTooLarge(), upload.evicted())
+                .thenApply(body -> codec.request(body, memory))
                 .thenCompose(message -> found.route.respond(message, new Call(deadlineNanos(timeout), context)))
                 .thenApply(result -> {
-                    upload.close();
-                    return ValueDownload.charged(request, codec.response(result), account);
+                    try {
+                        var response = codec.response(result, memory);
+                        upload.close();
+                        return ValueDownload.charged(request, response, account);
+                    } catch (ApiException noMemory) {
+                        // The status 429 would tell the client that nothing was written.
+                        throw found.route.need() == RequiredPermission.WRITE_DATA
+                                ? ApiException.outcomeUnknown("the node had no memory for the response", false)
+                                : noMemory;
+                    }
                 })
                 .handle((response, failure) -> {
                     admission.leave();
@@ -388,7 +410,7 @@ final class ApiServer {
         };
     }
 
-    private static HttpResponse response(int status, String json) {
+    static HttpResponse response(int status, String json) {
         return response(status).withEntity(ContentTypes.APPLICATION_JSON, json + "\n");
     }
 
@@ -405,7 +427,7 @@ final class ApiServer {
                 .addHeader(RawHeader.create("Cross-Origin-Resource-Policy", "same-origin"));
     }
 
-    private static String json(Message message) {
+    static String json(Message message) {
         try {
             String json = PRINTER.print(message);
             // The printer escapes characters for HTML. Undo that, to keep the text readable.

@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import io.aitta.api.MemoryBudget.Reservation;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
@@ -37,7 +38,7 @@ import org.apache.pekko.japi.Pair;
  *
  * <p>Whatever it cannot honor is rejected, never ignored: a mistyped TTL or condition must not become a plain write.
  */
-final class KeyCodec {
+final class KeyCodec implements DataCodec {
     static final String TTL_HEADER = "Aitta-TTL-Millis";
 
     /**
@@ -67,6 +68,9 @@ final class KeyCodec {
     private static final ApiException NOT_FOUND = ApiException.of(ErrorReason.KEY_NOT_FOUND, "the key does not exist");
 
     private final Method method;
+    private final String table;
+    private final ByteString key;
+    private final int maxValueBytes;
     private final HttpRequest request;
     private final Map<String, String> query = new HashMap<>();
     private final Optional<Condition> ifMatch;
@@ -76,8 +80,11 @@ final class KeyCodec {
      * @param parameters the decoded query parameters
      * @throws ApiException if a parameter is unknown or repeated, or a header is invalid
      */
-    KeyCodec(Method method, HttpRequest request, List<Pair<String, String>> parameters) {
+    KeyCodec(Method method, String table, ByteString key, int maxValueBytes, HttpRequest request, List<Pair<String, String>> parameters) {
         this.method = method;
+        this.table = table;
+        this.key = key;
+        this.maxValueBytes = maxValueBytes;
         this.request = request;
         parameters.forEach(parameter -> addToQuery(parameter.first(), parameter.second()));
         this.ifMatch = entityTag(IF_MATCH);
@@ -157,12 +164,21 @@ final class KeyCodec {
         });
     }
 
-    /**
-     * Builds the request message of the Kv service.
-     *
-     * @throws ApiException if a parameter has an invalid value, or a method other than PUT has a body
-     */
-    Message request(String table, ByteString key, ByteString body) {
+    @Override
+    public int maxBodyBytes() {
+        return maxValueBytes;
+    }
+
+    @Override
+    public ApiException bodyTooLarge() {
+        return ApiException.inField(
+                ErrorReason.VALUE_TOO_LARGE,
+                "value",
+                "the value is larger than aitta.limits.value-bytes = " + maxValueBytes);
+    }
+
+    @Override
+    public Message request(ByteString body, Reservation memory) {
         if (method == Method.PUT) {
             var set = SetRequest.newBuilder().setTable(table).setKey(key).setValue(body);
             value(TTL).map(KeyCodec::ttlMillis).ifPresent(set::setTimeToLiveMillis);
@@ -228,12 +244,8 @@ final class KeyCodec {
         return ApiException.inField(reason, parameter.name, parameter.name + " must be " + parameter.description);
     }
 
-    /**
-     * Converts the Kv service's response to an HTTP response.
-     *
-     * @param result the response to the message that {@link #request} has built
-     */
-    HttpResponse response(Message result) {
+    @Override
+    public HttpResponse response(Message result, Reservation memory) {
         if (result instanceof SetResponse set) {
             return set.getApplied()
                     ? withVersion(ApiServer.response(204), set.getVersion())

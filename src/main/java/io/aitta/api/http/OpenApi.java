@@ -39,8 +39,8 @@ final class OpenApi {
                 .put("version", "1")
                 .put(
                         "description",
-                        "Reads and writes keys, and administers the cluster and this node. Values are raw bytes. The JSON"
-                                + " messages are those of the gRPC service aitta.v1.Admin. 64-bit numbers are strings.");
+                        "Reads and writes keys, and administers the cluster and this node. Values are raw bytes, and base64 in JSON. The JSON"
+                                + " messages are those of the gRPC services aitta.v1.Kv and aitta.v1.Admin. 64-bit numbers are strings.");
         var paths = document.putObject("paths");
         for (ApiRoute route : routes) {
             at(paths, ApiServer.PREFIX + route.path())

@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import java.util.regex.Pattern;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -31,6 +32,9 @@ final class RequestReader {
             .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .build();
+
+    /** A long exponent, or a long text. Like the parser, it takes the digits of any script. */
+    private static final Pattern LONG_NUMBER = Pattern.compile("[eE][-+]?\\p{Nd}{4}|^.{100}", Pattern.DOTALL);
 
     private final ApiRoute route;
     private final Map<String, JsonNode> fields = new HashMap<>();
@@ -129,6 +133,8 @@ final class RequestReader {
             if (isOne && value.isContainerNode()) {
                 throw bad(name, name + ": this is one value, not a list or an object");
             }
+            requireShortNumbers(name, field, value);
+            requireShortNumbers(name, field, value);
             try {
                 JsonFormat.parser()
                         .merge(JSON.createObjectNode().set(name, value).toString(), message);
@@ -138,6 +144,28 @@ final class RequestReader {
             }
         });
         return message.build();
+    }
+
+    /** Protobuf's parser expands a number such as "1e999999999" to all its digits, which would block the thread. */
+    private static void requireShortNumbers(String name, FieldDescriptor field, JsonNode value) {
+        if (value.isArray()) {
+            value.forEach(element -> requireShortNumbers(name, field, element));
+        } else if (field.isMapField()) {
+            var ofValues = field.getMessageType().findFieldByName("value");
+            value.forEach(entry -> requireShortNumbers(name, ofValues, entry));
+        } else if (value.isObject() && field.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
+            for (FieldDescriptor inner : field.getMessageType().getFields()) {
+                requireShortNumbers(name, inner, value.path(inner.getName()));
+                if (!inner.getJsonName().equals(inner.getName())) {
+                    requireShortNumbers(name, inner, value.path(inner.getJsonName()));
+                }
+            }
+        } else if (value.isTextual()
+                && field.getType() != FieldDescriptor.Type.STRING
+                && field.getType() != FieldDescriptor.Type.BYTES
+                && LONG_NUMBER.matcher(value.textValue()).find()) {
+            throw bad(name, name + ": the number '" + shortened(value.textValue()) + "' is out of range");
+        }
     }
 
     private static ApiException bad(String field, String message) {

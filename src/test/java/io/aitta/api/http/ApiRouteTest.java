@@ -42,6 +42,7 @@ class ApiRouteTest {
                         "Get READ_DATA",
                         "Set WRITE_DATA",
                         "Delete WRITE_DATA",
+                        "Transaction WRITE_DATA",
                         "BrowseKeys READ_DATA",
                         "BrowseElements READ_DATA",
                         "GetConfig READ",

@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.BufferedReader;
@@ -55,6 +56,16 @@ record KeyClient(InetSocketAddress address, String table) {
 
     Response delete(String key, String... headers) {
         return send("DELETE", path(key), BodyPublishers.noBody(), headers);
+    }
+
+    /** @param json with single quotes in the place of double quotes */
+    Response transaction(String json, String... headers) {
+        return send(
+                "POST",
+                "/aitta/v1/tables/" + table + "/transaction",
+                BodyPublishers.ofString(json.replace('\'', '"')),
+                Stream.concat(Stream.of("Content-Type", "application/json"), Stream.of(headers))
+                        .toArray(String[]::new));
     }
 
     String path(String key) {

@@ -1,5 +1,8 @@
 package io.aitta.api.http;
 
+import org.junit.jupiter.api.Tag;
+import io.aitta.api.redis.RespClient;
+import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -33,6 +36,8 @@ class KeysOverHttpProtectionTest {
     private static final String AUTH = "Authorization";
     private static final String LARGE = "x".repeat(512 << 10);
 
+    private static final String READ_K = "{'then_operations':[{'get':{'key':'aw=='}}]}";
+
     private static final String ADMIN = Tokens.create();
     private static final String WRITER = Tokens.create();
     private static final String READER = Tokens.create();
@@ -40,7 +45,7 @@ class KeysOverHttpProtectionTest {
             TokenFile.line("ops", ADMIN, TokenFile.grants("admin")),
             TokenFile.line("writer", WRITER, TokenFile.grants("read-write:orders")),
             TokenFile.line("reader", READER, TokenFile.grants("read-only:orders")));
-    private static final Path QUOTAS = fileWith("metered - 100");
+    private static final Path QUOTAS = fileWith("metered - 100", "split - 100");
 
     /** It has memory for a few connections and one large value in flight, but not for two. */
     @RegisterExtension
@@ -67,11 +72,15 @@ class KeysOverHttpProtectionTest {
     }
 
     private static KeyClient createTable(String name) {
+        return createTable(name, 1);
+    }
+
+    private static KeyClient createTable(String name, int partitions) {
         aitta.client()
                 .admin()
                 .createTable(CreateTableRequest.newBuilder()
                         .setName(name)
-                        .setPartitions(1)
+                        .setPartitions(partitions)
                         .build());
         // The client waits for the primary; HTTP requests would get 503 until there is one.
         aitta.client().table(name).set("k", "v").await();
@@ -99,11 +108,15 @@ class KeysOverHttpProtectionTest {
         orders.delete("role", AUTH, bearer(READER)).assertError(403, "PERMISSION_DENIED");
         assertThat(orders.get("role", AUTH, bearer(READER)).text()).isEqualTo("v");
         orders.delete("role", AUTH, bearer(WRITER)).assertStatus(204);
+        orders.transaction(READ_K, AUTH, bearer(WRITER)).assertStatus(200);
+        orders.transaction(READ_K, AUTH, bearer(READER)).assertError(403, "PERMISSION_DENIED");
+        orders.transaction(READ_K).assertError(401, "NO_TOKEN");
 
         var other = new KeyClient(orders.address(), "default");
         other.get("k?table=orders", AUTH, bearer(WRITER)).assertError(403, "PERMISSION_DENIED");
         other.put("k", "v", AUTH, bearer(WRITER)).assertError(403, "PERMISSION_DENIED");
         other.delete("k", AUTH, bearer(WRITER)).assertError(403, "PERMISSION_DENIED");
+        other.transaction(READ_K, AUTH, bearer(WRITER)).assertError(403, "PERMISSION_DENIED");
     }
 
     @Test
@@ -139,7 +152,43 @@ class KeysOverHttpProtectionTest {
         var rejected = metered.get("k", AUTH, bearer(ADMIN)).assertError(429, "QUOTA_EXCEEDED");
 
         assertThat(Long.parseLong(rejected.header("Retry-After"))).isGreaterThan(1_000);
+        metered.transaction(READ_K, AUTH, bearer(ADMIN)).assertError(429, "QUOTA_EXCEEDED");
         orders.get("k", AUTH, bearer(ADMIN)).assertStatus(200);
+    }
+
+    /** The keys a (YQ==) and b (Yg==) are in different partitions. */
+    @Test
+    @Tag("slow")
+    void aTransactionAcrossPartitionsThatExceedsTheQuotaIsAppliedOrRejectedAsAWhole() throws IOException {
+        createTable("split", 2);
+        var table = aitta.client().table("split");
+        String large = "x".repeat(50_000);
+        // The first key alone is larger than the quota.
+        table.execute("MSET", "a", large, "b", "first").await();
+
+        new KeyClient(aitta.httpAddress(), "split")
+                .transaction(
+                        "{'then_operations':[{'delete':{'key':'YQ=='}},{'delete':{'key':'Yg=='}}]}", AUTH, bearer(ADMIN))
+                .assertError(429, "QUOTA_EXCEEDED");
+        try (var redis = new RespClient(aitta.redisAddress())) {
+            redis.call("AUTH", "ops@split", ADMIN);
+            assertThat(redis.call("MSET", "a", "2", "b", "2")).asString().contains("quota");
+
+            Files.write(QUOTAS, List.of("metered - 100"));
+            Await.until("the quota is lifted", () -> redis.call("EXISTS", "a") instanceof Long);
+            assertThat(redis.call("MGET", "a", "b")).isEqualTo(List.of(large, "first"));
+        }
+    }
+
+    /** A 429 would mean that nothing has changed. */
+    @Test
+    void aTransactionWhoseResultsExceedTheMemoryBudgetIsNotReportedAsRejected() {
+        orders.put("big", LARGE, AUTH, bearer(WRITER)).assertStatus(204);
+        String readAndDelete = "{'then_operations':[{'get':{'key':'Ymln'}},{'delete':{'key':'Ymln'}}]}";
+
+        orders.transaction(readAndDelete, AUTH, bearer(WRITER)).assertError(504, "OUTCOME_UNKNOWN");
+
+        orders.get("big", AUTH, bearer(WRITER)).assertStatus(404);
     }
 
     @Test
@@ -190,6 +239,7 @@ class KeysOverHttpProtectionTest {
         counted.put("k?ttl=soon", "v", AUTH, bearer(ADMIN)).assertStatus(400);
         counted.get("missing", AUTH, bearer(ADMIN)).assertStatus(404);
         counted.delete("k", AUTH, bearer(READER)).assertStatus(403);
+        counted.transaction(READ_K, AUTH, bearer(ADMIN)).assertStatus(200);
 
         String metrics =
                 counted.send("GET", "/metrics", BodyPublishers.noBody()).text();
@@ -200,6 +250,7 @@ class KeysOverHttpProtectionTest {
                         count + "{operation=\"http_set\",outcome=\"ok\",table=\"counted\"} 1",
                         count + "{operation=\"http_set\",outcome=\"rejected\",table=\"counted\"} 1",
                         count + "{operation=\"http_get\",outcome=\"ok\",table=\"counted\"} 1",
+                        count + "{operation=\"http_transaction\",outcome=\"ok\",table=\"counted\"} 1",
                         count + "{operation=\"http_delete\",outcome=\"denied\",table=\"counted\"} 1");
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.api.http;
 
+import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -49,6 +50,43 @@ class KeysOverHttpTest {
         http.delete("greeting").assertStatus(204);
         assertThat(table.exists("greeting").await()).isFalse();
         http.delete("greeting").assertError(404, "KEY_NOT_FOUND");
+    }
+
+    /** The keys a (YQ==) and b (Yg==) are in different partitions. */
+    @Test
+    void aTransactionRunsOneOfItsListsOnKeysOfSeveralPartitions() {
+        long version = table.set("a", "100").await();
+        String transfer = "{'compares':[{'key':'YQ==','condition':{'version':" + version + "}}],"
+                + "'then_operations':[{'increment':{'key':'YQ==','amount':-30}},{'increment':{'key':'Yg==','amount':30}}],"
+                + "'else_operations':[{'get':{'key':'YQ=='}}]}";
+
+        assertThat(http.transaction(transfer).assertStatus(200).text())
+                .contains("\"succeeded\":true", "\"number\":\"70\"", "\"number\":\"30\"");
+        assertThat(http.transaction(transfer).assertStatus(200).text())
+                .contains("\"succeeded\":false", "\"value\":\"NzA=\"");
+
+        var rejected = http.transaction("{'then_operations':[{'set':{'key':'Yg==','value':'eA=='}},"
+                + "{'delete':{'key':'YQ=='}},{'increment':{'key':'Yg==','amount':1}}]}");
+        rejected.assertError(409, "NOT_A_NUMBER");
+        assertThat(http.get("a").text() + " " + http.get("b").text()).isEqualTo("70 30");
+    }
+
+    @Test
+    void anInvalidTransactionIsRejected() {
+        http.transaction("{'then_operations':[{'set':{'key':'YQ==','ttl':1}}]}").assertError(400, "BAD_FIELD");
+        http.transaction("{'then_operations':[{}]}").assertError(400, "BAD_TRANSACTION");
+        http.transaction("{'table':'default'}").assertError(400, "BAD_FIELD");
+        http.transaction("{" + " ".repeat(JsonCodec.MAX_BODY_BYTES) + "}").assertError(413, "REQUEST_TOO_LARGE");
+        http.send("POST", "/aitta/v1/tables/" + table.name() + "/transaction", BodyPublishers.ofString("{}"))
+                .assertError(415, "NOT_JSON");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"'1e999999999'", "'1e-999999999'", "['1e999999999']", "DIGITS"})
+    void aNumberThatWouldTakeLongToParseIsRejectedAtOnce(String amount) {
+        String number = amount.replace("DIGITS", "'" + "9".repeat(1_000_000) + "'");
+        http.transaction("{'then_operations':[{'increment':{'key':'YQ==','amount':" + number + "}}]}")
+                .assertError(400, "BAD_FIELD");
     }
 
     @Test

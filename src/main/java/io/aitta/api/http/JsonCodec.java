@@ -1,0 +1,53 @@
+package io.aitta.api.http;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.aitta.api.ApiException;
+import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.japi.Pair;
+
+/**
+ * Carries a call of the {@code Kv} service, such as a transaction, as the JSON of its messages.
+ *
+ * @param variables the values of the path's variables, in order
+ * @param query the decoded query parameters
+ */
+record JsonCodec(ApiRoute route, List<String> variables, List<Pair<String, String>> query) implements DataCodec {
+    /** Less than for gRPC, because the threads that parse JSON also serve the health checks. */
+    static final int MAX_BODY_BYTES = 1 << 20;
+
+    /** Parsing and printing keep this many copies of the text at a time. */
+    private static final int COPIES = 6;
+
+    /** The heap for a JSON object in the parsers' trees, and for its message. */
+    private static final int BYTES_PER_OBJECT = 400;
+
+    @Override
+    public int maxBodyBytes() {
+        return MAX_BODY_BYTES;
+    }
+
+    @Override
+    public ApiException bodyTooLarge() {
+        return ApiException.of(
+                ErrorReason.REQUEST_TOO_LARGE,
+                "the body is larger than " + MAX_BODY_BYTES + " bytes; send a larger transaction by gRPC");
+    }
+
+    @Override
+    public Message request(ByteString body, Reservation memory) {
+        String text = body.toStringUtf8();
+        long objects = text.chars().filter(c -> c == '{' || c == '[').count();
+        memory.require((long) COPIES * body.size() + BYTES_PER_OBJECT * objects);
+        return RequestReader.read(route, variables, query, text);
+    }
+
+    @Override
+    public HttpResponse response(Message result, Reservation memory) {
+        memory.require((long) COPIES * result.getSerializedSize());
+        return ApiServer.response(200, ApiServer.json(result));
+    }
+}

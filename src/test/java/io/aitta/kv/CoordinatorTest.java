@@ -24,6 +24,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -178,6 +179,29 @@ class CoordinatorTest {
         assertThat(table.run("mset", a, large, b, large, c, large).getRejected().getReason())
                 .isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(table.partitions).allMatch(partition -> partition.values().isEmpty());
+    }
+
+    @Test
+    void aRequestThatAddsDataToAFullPartitionHasNoEffectInAnyPartition() {
+        table.run("mset", a, 1, b, 1);
+        table.partitions.get(1).diskFull = Optional.of("the disk of n2 is full");
+
+        var outcomes = table.runAll(List.of(
+                write("mset", a, 2, b, 2),
+                write(Commands.multi(List.of(command("del", a), command("incr", b)))),
+                script("redis.call('set', '" + a + "', 2) redis.pcall('set', '" + b + "', 2)"),
+                write("mget", a, b)));
+
+        assertThat(outcomes.subList(0, 3)).allSatisfy(outcome -> {
+            assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.DISK_FULL);
+            assertThat(outcome.getRejected().getMessage()).contains("n2");
+        });
+        assertThat(texts(outcomes.get(3).getRedis())).containsExactly("1", "1");
+
+        // This request takes data out of the full partition.
+        table.run("rename", b, c);
+        assertThat(texts(table.run("mget", a, b, c).getRedis())).containsExactly("1", null, "1");
+        assertThat(table.memory.usedBytes()).isZero();
     }
 
     @Test

@@ -49,6 +49,9 @@ public final class MemoryState implements RowReader {
     public final ApplyStateRecord.Builder applied = ApplyStateRecord.newBuilder();
     private Evaluator evaluator;
 
+    /** Why the partition takes no more data; empty if it does. */
+    Optional<String> diskFull = Optional.empty();
+
     /** What watchers see of the entries of the last {@link #apply}. */
     public List<Change> changes = List.of();
 
@@ -105,6 +108,7 @@ public final class MemoryState implements RowReader {
                     .announcingExpired(() -> announcesExpired)
                     .build();
         }
+        evaluator.rejectGrowth(diskFull);
         var result = evaluator.evaluate(operations, nowMillis, SizeLimits.BATCH);
         assertThat(result.bugs()).isEmpty();
         assertThat(result.entry().length).isLessThanOrEqualTo(SizeLimits.ENTRY);

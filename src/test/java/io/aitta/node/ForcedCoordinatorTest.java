@@ -50,7 +50,9 @@ class ForcedCoordinatorTest {
                 .orElseThrow()
                 .id());
 
-        try (var node = builder.set("aitta.node.force-new-cluster", "on").start().awaitReady(TIMEOUT);
+        try (var node = builder.set("aitta.node.force-new-cluster", "on")
+                        .start()
+                        .awaitReady(TIMEOUT);
                 var client = clientOf(node)) {
             assertThat(client.table("t").execute("DEL", "a", "b").await().getInteger())
                     .isEqualTo(2);

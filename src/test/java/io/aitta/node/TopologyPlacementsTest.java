@@ -1,23 +1,23 @@
 package io.aitta.node;
 
-import io.aitta.topology.rules.AdminRequests;
-import io.aitta.topology.rules.TopologyDriver;
-import io.aitta.proto.v1.TableOptions;
-import java.util.function.Function;
-import java.util.OptionalInt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.KnownCluster.MetaMember;
+import io.aitta.topology.rules.AdminRequests;
+import io.aitta.topology.rules.TopologyDriver;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /** Where {@code _meta} is, by what a node remembers. */

@@ -182,7 +182,8 @@ final class ApiServer {
         Duration timeout = timeout(request);
         requireJson(request);
         return bodies.read(request, MAX_BODY_BYTES, timeout, BODY_TOO_LARGE)
-                .thenApply(body -> RequestReader.read(found.route, found.texts(), parameters(request), body.toStringUtf8()))
+                .thenApply(body ->
+                        RequestReader.read(found.route, found.texts(), parameters(request), body.toStringUtf8()))
                 .thenCompose(message -> CompletableFuture.completedFuture(message)
                         .thenCompose(parsed -> found.route.respond(parsed, Call.ofOtherPort(deadlineNanos(timeout))))
                         .thenApply(reply -> done(Optional.of(message), json(reply)))

@@ -1,9 +1,9 @@
 package io.aitta.api.http;
 
-import io.aitta.api.MemoryBudget.Reservation;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
+import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.http.ApiRoute.Method;
 import io.aitta.common.DurationText;
@@ -80,7 +80,13 @@ final class KeyCodec implements DataCodec {
      * @param parameters the decoded query parameters
      * @throws ApiException if a parameter is unknown or repeated, or a header is invalid
      */
-    KeyCodec(Method method, String table, ByteString key, int maxValueBytes, HttpRequest request, List<Pair<String, String>> parameters) {
+    KeyCodec(
+            Method method,
+            String table,
+            ByteString key,
+            int maxValueBytes,
+            HttpRequest request,
+            List<Pair<String, String>> parameters) {
         this.method = method;
         this.table = table;
         this.key = key;

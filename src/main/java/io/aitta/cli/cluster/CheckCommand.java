@@ -1,6 +1,5 @@
 package io.aitta.cli.cluster;
 
-import java.util.stream.IntStream;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
@@ -23,6 +22,7 @@ import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.proto.v1.Table;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -124,7 +124,8 @@ final class CheckCommand extends CliCommand {
 
     /** The numbers of a table's partitions, and that of its coordinator, which stores the changes that it has yet to deliver. */
     private static List<Integer> groupsOf(Table table) {
-        var coordinator = table.hasCoordinator() ? IntStream.of(table.getCoordinator().getPartition()) : IntStream.empty();
+        var coordinator =
+                table.hasCoordinator() ? IntStream.of(table.getCoordinator().getPartition()) : IntStream.empty();
         return IntStream.concat(IntStream.range(0, table.getPartitions()), coordinator)
                 .boxed()
                 .toList();

@@ -141,7 +141,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 .flatMap(table -> forced
                         .coordinatorOf(table.name())
                         .filter(group -> group.term()
-                                .equals(Term.firstOfRecoveryEpoch(table.message().getRecoveries())))
+                                .equals(Term.firstOfRecoveryEpoch(
+                                        table.message().getRecoveries())))
                         .stream())
                 .map(PartitionInfo::id)
                 .toList();

@@ -1,6 +1,5 @@
 package io.aitta.api.http;
 
-import java.util.stream.Stream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.BufferedReader;
@@ -18,6 +17,7 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.stream.Stream;
 
 /** Sends HTTP requests for the keys of one table. Keys are written as in the URL, and may have a query. */
 record KeyClient(InetSocketAddress address, String table) {

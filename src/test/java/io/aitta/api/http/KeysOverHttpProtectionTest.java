@@ -1,15 +1,14 @@
 package io.aitta.api.http;
 
-import org.junit.jupiter.api.Tag;
-import io.aitta.api.redis.RespClient;
-import io.aitta.Await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.aitta.Await;
 import io.aitta.api.Eventually;
+import io.aitta.api.redis.RespClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.security.AuditLog;
 import io.aitta.security.TokenFile;
@@ -25,6 +24,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -168,7 +168,9 @@ class KeysOverHttpProtectionTest {
 
         new KeyClient(aitta.httpAddress(), "split")
                 .transaction(
-                        "{'then_operations':[{'delete':{'key':'YQ=='}},{'delete':{'key':'Yg=='}}]}", AUTH, bearer(ADMIN))
+                        "{'then_operations':[{'delete':{'key':'YQ=='}},{'delete':{'key':'Yg=='}}]}",
+                        AUTH,
+                        bearer(ADMIN))
                 .assertError(429, "QUOTA_EXCEEDED");
         try (var redis = new RespClient(aitta.redisAddress())) {
             redis.call("AUTH", "ops@split", ADMIN);

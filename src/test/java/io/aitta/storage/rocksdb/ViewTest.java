@@ -185,12 +185,9 @@ class ViewTest {
                 replica,
                 1000,
                 List.of(set("a", "1"), Operations.set(utf8("b"), utf8("22"), 10, null), set("c", "333")));
-        assertThat(estimate(Selection.of(KeySpan.ALL), 1009))
-                .isEqualTo(new ReplicaStore.Estimate(3, 9, 1, 1, true));
-        assertThat(estimate(Selection.of(KeySpan.ALL), 1010))
-                .isEqualTo(new ReplicaStore.Estimate(2, 6, 0, 0, true));
-        assertThat(estimate(Selection.of(span("b", "c")), 1))
-                .isEqualTo(new ReplicaStore.Estimate(1, 3, 1, 1009, true));
+        assertThat(estimate(Selection.of(KeySpan.ALL), 1009)).isEqualTo(new ReplicaStore.Estimate(3, 9, 1, 1, true));
+        assertThat(estimate(Selection.of(KeySpan.ALL), 1010)).isEqualTo(new ReplicaStore.Estimate(2, 6, 0, 0, true));
+        assertThat(estimate(Selection.of(span("b", "c")), 1)).isEqualTo(new ReplicaStore.Estimate(1, 3, 1, 1009, true));
     }
 
     private ReplicaStore.Estimate estimate(Selection selection, long nowMillis) {

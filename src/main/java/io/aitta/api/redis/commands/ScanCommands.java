@@ -1,6 +1,5 @@
 package io.aitta.api.redis.commands;
 
-import io.aitta.kv.rows.Chunks;
 import com.google.protobuf.ByteString;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.redis.CommandPlanner;
@@ -15,6 +14,7 @@ import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.ScanOptions;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;

@@ -76,7 +76,8 @@ public final class SizeCommand {
 
     private static boolean isTooLargeToScan(Estimate total, Duration deadline) {
         double seconds = deadline.toMillis() / 1e3;
-        return total.keys() > MAX_KEYS_PER_SECOND * seconds || ScanCommands.scannedBytes(total) > MAX_BYTES_PER_SECOND * seconds;
+        return total.keys() > MAX_KEYS_PER_SECOND * seconds
+                || ScanCommands.scannedBytes(total) > MAX_BYTES_PER_SECOND * seconds;
     }
 
     /**

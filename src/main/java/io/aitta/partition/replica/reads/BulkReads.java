@@ -268,7 +268,8 @@ public final class BulkReads implements BulkReader {
     private static BulkReply count(LocalReplica replica, Query.Count query, ReplicaStore.View view) {
         var applied = view.applyState();
         return SlotRanges.of(applied).contains(query.selection().slots())
-                ? new CountReply.Counted(view.estimate(query.selection(), replica.nowMillis()), applied.getAppliedIndex())
+                ? new CountReply.Counted(
+                        view.estimate(query.selection(), replica.nowMillis()), applied.getAppliedIndex())
                 : misrouted(replica, query.selection());
     }
 

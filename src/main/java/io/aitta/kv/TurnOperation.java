@@ -65,7 +65,10 @@ record TurnOperation(byte[] encoded, Operation operation, List<ByteString> keys,
         for (var watched : operation.getRedis().getWatchedList()) {
             isMet &= rows.needWatch(watched);
         }
-        return session == null ? isMet : isMet & rows.needSession(firstKey(), session);
+        if (session != null) {
+            isMet &= rows.needSession(firstKey(), session);
+        }
+        return isMet;
     }
 
     /**

@@ -125,13 +125,17 @@ public final class TurnRows {
     /** Needs the lock of a watched key, and its partition's comparison: see {@link #hasChanged}. */
     public boolean needWatch(WatchedKey watched) {
         var holding = holdingOf(watched.getKey());
-        return note(holding, holding.needKey(watched.getKey()) & holding.needWatch(watched));
+        boolean hasKey = holding.needKey(watched.getKey());
+        boolean hasWatch = holding.needWatch(watched);
+        return note(holding, hasKey && hasWatch);
     }
 
     /** Needs the lock of an operation's first key, and what that key's partition has in the write session. */
     public boolean needSession(ByteString firstKey, SessionRecord session) {
         var holding = holdingOf(firstKey);
-        return note(holding, holding.needKey(firstKey) & holding.needSession(session));
+        boolean hasKey = holding.needKey(firstKey);
+        boolean hasSession = holding.needSession(session);
+        return note(holding, hasKey && hasSession);
     }
 
     /** Needs the locks for a change. An operation can write a key that it has neither declared nor read. */
@@ -202,7 +206,8 @@ public final class TurnRows {
                 return visitor.test(key, row);
             });
             if (!(visit instanceof RowCopy.Visit.Missing missing)) {
-                return ((RowCopy.Visit.Ended) visit).isStopped() & note(holding, true);
+                note(holding, true);
+                return ((RowCopy.Visit.Ended) visit).isStopped();
             }
             note(holding, false);
             ownerOf(from, to).ifPresentOrElse(holding::needKey, holding::needAll);

@@ -94,8 +94,10 @@ public class Indexer<D extends Documents> {
         for (var demand : demands) {
             catalog.find(demand.name()).ifPresentOrElse(index -> serve(index, demand, view, until), demand::onUnknown);
         }
-        boolean hasMore = work(view) | continueCheckpoint(view) | open.closeIdle(clock.getAsLong());
-        if (hasMore || isLogAhead) {
+        boolean hasWork = work(view);
+        boolean isCheckpointing = continueCheckpoint(view);
+        boolean hasClosedOne = open.closeIdle(clock.getAsLong());
+        if (hasWork || isCheckpointing || hasClosedOne || isLogAhead) {
             return Next.NOW;
         }
         return busy.isEmpty() && open.size() == 0 && !isCheckpointOutdated() ? Next.NEVER : Next.LATER;

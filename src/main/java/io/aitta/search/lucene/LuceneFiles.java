@@ -65,7 +65,7 @@ public final class LuceneFiles implements IndexFiles<LuceneDocuments> {
 
     private static int checksum(ByteBuffer bytes) {
         var checksum = new CRC32C();
-        checksum.update(bytes.array(), 0, CHECKPOINT_BYTES);
+        checksum.update(bytes.slice(0, CHECKPOINT_BYTES));
         return (int) checksum.getValue();
     }
 

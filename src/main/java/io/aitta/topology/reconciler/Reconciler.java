@@ -1,5 +1,6 @@
 package io.aitta.topology.reconciler;
 
+import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.RebalanceRequest;
@@ -186,6 +187,7 @@ public final class Reconciler {
         writes.addAll(commandFor(primaries(now), TopologyCommand.ReportPrimaries::new));
         writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
         writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
+        writes.addAll(manualSplitsForIndexes(topology, up, usage.indexes()));
         writes.addAll(forBalance(topology, up, splits));
         writes.addAll(removals(topology, up));
         last = Optional.of(topology);
@@ -211,6 +213,20 @@ public final class Reconciler {
                         .filter(topology::maySplit)
                         .isPresent())
                 .limit(Math.max(0, settings.splits().maxConcurrent() - halves / 2))
+                .toList();
+    }
+
+    /**
+     * Stops the automatic splits of the tables that have a search index. Otherwise such a table could split between an
+     * application's FT.DROPINDEX and FT.CREATE, and would never take an index again.
+     */
+    private static List<ByAdmin> manualSplitsForIndexes(Topology topology, Set<NodeId> up, IndexReadiness indexes) {
+        return indexes.unreadyMillis().keySet().stream()
+                .filter(id -> topology.partition(id).isPresent())
+                .flatMap(id -> topology.table(id.table()).stream())
+                .filter(TableInfo::isSharded)
+                .map(table -> AlterTableRequest.newBuilder().setName(table.name()).setManualSplits(true))
+                .map(alter -> new ByAdmin(alter.build(), up))
                 .toList();
     }
 

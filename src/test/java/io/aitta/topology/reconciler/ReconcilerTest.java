@@ -10,6 +10,7 @@ import static io.aitta.topology.reconciler.Groups.ids;
 import static io.aitta.topology.reconciler.Groups.some;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -408,6 +409,15 @@ class ReconcilerTest {
         assertThat(decide().commands()).isEmpty();
         indexes = new IndexReadiness(Map.of(id(0), Map.of(node("n1"), 0L, node("n2"), 0L)));
         assertThat(decide().commands()).containsExactly(transfer(0, "n2", "n1"));
+    }
+
+    /** Otherwise the table could split between FT.DROPINDEX and FT.CREATE, and never take its index again. */
+    @Test
+    void aTableWithASearchIndexStopsSplittingByItself() {
+        assertThat(decide().writes()).isEmpty();
+        indexes = new IndexReadiness(Map.of(id(0), Map.of(node("n1"), 0L)));
+        var alter = AlterTableRequest.newBuilder().setName("t").setManualSplits(true);
+        assertThat(decide().writes()).containsExactly(new TopologyCommand.ByAdmin(alter.build(), up));
     }
 
     @Test

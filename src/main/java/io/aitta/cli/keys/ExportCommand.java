@@ -65,7 +65,8 @@ import picocli.CommandLine.Option;
                     + "interruption. Until the export is complete, its last row is cut off, so 'import' rejects it.",
             "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types into that database "
                     + "of Redis or Valkey (default: 0), which must be empty. The password can also be in "
-                    + "REDISCLI_AUTH. Until the export is complete, the key aitta:export there records the progress.",
+                    + "REDISCLI_AUTH. Until the export is complete, the key aitta:export there records the progress. In the "
+                    + "end, it creates the table's search indexes there.",
             "--follow then applies every later change, and shows the lag until Ctrl-C. To switch over, stop it and "
                     + "the writers, run the command with --finish, and start the writers on Redis. --finish "
                     + "compares all keys, and fails if any differ. See docs/MOVING-DATA.md."
@@ -131,6 +132,7 @@ final class ExportCommand extends CliCommand {
         }
         RowFormat format = transfer.format();
         boolean resume = transfer.resume();
+        requireNoIndexes();
         try (ExportFile file = open(format, resume)) {
             return file == null ? nothingToResume() : run(file);
         } catch (IOException e) {
@@ -139,13 +141,27 @@ final class ExportCommand extends CliCommand {
         }
     }
 
-    /** The commands that create the table's search indexes. */
-    private List<List<String>> indexes() {
+    /** Whether the table may have search indexes, and the user has not left them out. */
+    private boolean needsIndexes() {
+        if (transfer.skipsIndexes()) {
+            return false;
+        }
         var topology = TransferMixin.topologyOf(this);
-        boolean mayHaveAny = Feature.SEARCH.isEnabledAt(topology.getClusterVersion())
+        return Feature.SEARCH.isEnabledAt(topology.getClusterVersion())
                 && topology.getTablesList().stream()
                         .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
-        return mayHaveAny ? IndexDefinitions.read(table()) : List.of();
+    }
+
+    /** A file has only keys. That is also all that --prefix and --tag ask for. */
+    private void requireNoIndexes() {
+        if (prefix == null
+                && tag == null
+                && needsIndexes()
+                && reads.applyTo(table()).execute("FT._LIST").await().getElementsCount() > 0) {
+            throw CommandException.rejected("table " + Text.quote(settings().table()) + " has search indexes, which a"
+                    + " file cannot hold. 'aitta backup create' includes them. To export only the keys, add"
+                    + " --skip-indexes; the Redis command FT._DEFINITIONS lists the commands that create the indexes");
+        }
     }
 
     private @Nullable ExportFile open(RowFormat format, boolean resume) throws IOException {
@@ -266,10 +282,6 @@ final class ExportCommand extends CliCommand {
             }
             progress.finish(pump.totals().rows(), file.bytes());
             report(new Result(pump.totals().rows(), file.bytes(), complete));
-            if (complete && !reads.isEventual() && !indexes().isEmpty()) {
-                warn("a file has only keys, and not the table's search indexes. FT._DEFINITIONS lists the commands that"
-                        + " create them, and 'aitta backup' includes them");
-            }
             return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         } catch (PartitionRows.Failure e) {
             throw CommandException.rejected(e.getMessage() + (transfer.isPipe() ? "" : ", and continue with --resume"));
@@ -325,6 +337,7 @@ final class ExportCommand extends CliCommand {
             var exporter =
                     new RedisExporter(client(), settings().table(), settings().timeout(), address, this);
             try (var interrupts = InterruptHandler.onCtrlC(exporter::stop)) {
+                RedisIndexes.requireCreatable(address, indexes(), !finish && !transfer.resume());
                 var end = exporter.run(mode, transfer.resume(), check);
                 if (end.complete()) {
                     RedisIndexes.create(address, indexes());
@@ -335,6 +348,11 @@ final class ExportCommand extends CliCommand {
             } catch (IOException e) {
                 throw CommandException.rejected(address + ": " + e.getMessage());
             }
+        }
+
+        /** The commands that create the search indexes to export. */
+        private List<List<String>> indexes() {
+            return needsIndexes() ? IndexDefinitions.read(table()) : List.of();
         }
 
         private int report(RedisExporter.Result end, Mode mode) {

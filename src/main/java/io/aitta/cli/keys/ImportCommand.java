@@ -276,7 +276,7 @@ final class ImportCommand extends CliCommand {
                     .write(key, row);
             try (var source = new RedisRows(address)) {
                 source.caveat().ifPresent(this::warn);
-                RedisIndexes.importWarning(address).ifPresent(this::warn);
+                requireNoIndexes();
                 String into = tableOf(address.database().orElse(0)) + " of cluster "
                         + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
                 var pump = new Pump<RedisRows.Key>(
@@ -290,6 +290,12 @@ final class ImportCommand extends CliCommand {
                     progress.finish(totals.rows(), totals.bytes());
                     return new ImportResult(totals.rows(), totals, complete);
                 }
+            }
+        }
+
+        private void requireNoIndexes() throws IOException {
+            if (!transfer.skipsIndexes()) {
+                RedisIndexes.requireNone(address);
             }
         }
 
@@ -309,9 +315,10 @@ final class ImportCommand extends CliCommand {
                 throw CommandException.badInput(
                         "--if-absent cannot be combined with --follow, which needs empty tables");
             }
-            // A resumed import of a Redis Cluster may not need the node that the URL names.
-            if (!finish && !transfer.resume()) {
-                RedisIndexes.importWarning(address).ifPresent(this::warn);
+            // A resumed import of a Redis Cluster may not need the node that the URL names. An index that was created
+            // since the start is in the replication stream, and stops the import.
+            if (!finish && !(transfer.resume() && Files.exists(file))) {
+                requireNoIndexes();
             }
             progress.enable();
             var work = new LiveImport(address, this, file, "skip".equals(onError));

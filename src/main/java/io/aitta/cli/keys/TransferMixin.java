@@ -39,6 +39,12 @@ final class TransferMixin {
     private boolean resume;
 
     @Option(
+            names = "--skip-indexes",
+            description = "Copy only the keys. Otherwise, search indexes that cannot be copied are an error: those of a "
+                    + "table in an export to a file, and those of Redis in an import.")
+    private boolean skipIndexes;
+
+    @Option(
             names = "--redis-ca",
             paramLabel = "FILE",
             description = "The certificate authority for rediss://, in PEM (default: the system's).")
@@ -55,6 +61,10 @@ final class TransferMixin {
         } catch (IllegalArgumentException e) {
             throw CommandException.badInput(e.getMessage());
         }
+    }
+
+    boolean skipsIndexes() {
+        return skipIndexes;
     }
 
     boolean isPipe() {

@@ -2,6 +2,7 @@ package io.aitta.cli.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Files;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.io.Resources;
 import io.aitta.Await;
@@ -93,7 +94,7 @@ class JsonTransferTest extends SingleNodeFixture {
     }
 
     @Test
-    void anImportCopiesDocumentsFromKvrocksAndNamesItsIndexes() throws IOException {
+    void anImportCopiesDocumentsFromKvrocksAndLeavesOutItsIndexesOnlyOnRequest() throws IOException {
         try (var kvrocks = RealRedis.startKvrocks(directory)) {
             kvrocks.client().call("JSON.SET", "small", "$", "{\"a\":[1.5,null],\"b\":\"x\"}");
             kvrocks.client().call("JSON.SET", "large", "$", numbers(60_000));
@@ -106,11 +107,16 @@ class JsonTransferTest extends SingleNodeFixture {
                     () -> kvrocks.client().call("DBSIZE").equals(2L));
             call("FLUSHDB");
 
-            var result = shell.runLine("import redis://127.0.0.1:"
-                    + kvrocks.address().getPort() + " --progress-file " + directory.resolve("progress"));
+            String line = "import redis://127.0.0.1:" + kvrocks.address().getPort() + " --progress-file "
+                    + directory.resolve("progress");
 
-            assertThat(result.status()).as(result.err()).isZero();
-            assertThat(result.err()).contains("search indexes", "are not imported: 'books'", "FT.CREATE");
+            for (String options : List.of("", " --follow", " --follow --resume")) {
+                assertThat(errorOf(line + options)).contains("has search indexes", "'books'", "--skip-indexes");
+            }
+            assertThat(content(redis)).isEmpty();
+            assertThat(directory.resolve("progress")).doesNotExist();
+
+            run(line + " --skip-indexes");
             assertThat(content(redis)).hasSize(2).isEqualTo(content(kvrocks.client()));
         }
     }
@@ -143,12 +149,42 @@ class JsonTransferTest extends SingleNodeFixture {
         call("FT.CREATE books ON JSON SCHEMA $.n AS n NUMERIC");
         call("JSON.SET book $ {\"n\":1}");
 
-        run("-t indexed export redis://127.0.0.1:" + aitta.redisAddress().getPort() + "/5");
-
+        String export = "-t indexed export redis://127.0.0.1:" + aitta.redisAddress().getPort() + "/5";
         call("SELECT 5");
+        call("FT.CREATE books ON JSON SCHEMA $.other AS n NUMERIC");
+
+        assertThat(errorOf(export)).contains("has the search indexes 'books' already", "FT.DROPINDEX");
+        assertThat(content(redis)).isEmpty();
+        call("FT.DROPINDEX books");
+        run(export);
+
         assertThat(call("FT.SEARCH books * NOCONTENT")).isEqualTo(List.of(1L, "book"));
         call("SELECT 0");
         assertThat(call("FT._LIST")).isEqualTo(List.of());
+    }
+
+    @Test
+    void anExportThatCannotCarryTheIndexesLeavesThemOutOnlyOnRequest() throws IOException {
+        call("FLUSHDB");
+        call("FT.CREATE books SCHEMA n NUMERIC");
+        call("HSET book n 1");
+        var file = Files.writeString(directory.resolve("all.jsonl"), "old");
+
+        for (String target : List.of(file + " --overwrite", "- --format csv --consistency eventual")) {
+            assertThat(errorOf("export " + target)).contains("has search indexes", "--skip-indexes");
+        }
+        assertThat(file).hasContent("old");
+        run("export " + file + " --overwrite --skip-indexes");
+        assertThat(file).content().contains("book");
+        assertThat(run("export - --format csv --prefix b")).contains("book");
+
+        try (var plain = RealRedis.Current.VALKEY.start(directory)) {
+            String export = "export redis://127.0.0.1:" + plain.address().getPort();
+            assertThat(errorOf(export)).contains("unknown command", "--skip-indexes");
+            assertThat(plain.client().call("DBSIZE")).isEqualTo(0L);
+            run(export + " --skip-indexes");
+            assertThat(plain.client().call("HGET", "book", "n")).isEqualTo("1");
+        }
     }
 
     @Test
@@ -210,6 +246,12 @@ class JsonTransferTest extends SingleNodeFixture {
                 .as("%s: %s%s", line, result.out(), result.err())
                 .isZero();
         return result.out();
+    }
+
+    private String errorOf(String line) {
+        var result = shell.runLine(line);
+        assertThat(result.status()).as("%s: %s", line, result.err()).isNotZero();
+        return result.err();
     }
 
     /** Each document's text, and whether it expires. */

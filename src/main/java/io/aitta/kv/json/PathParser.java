@@ -46,6 +46,9 @@ final class PathParser {
     private int filters;
     private int regexes;
 
+    /** The number of unfinished paths from {@code @}. */
+    private int relativePaths;
+
     private PathParser(String text) {
         this.text = text;
     }
@@ -148,8 +151,15 @@ final class PathParser {
 
     private Term term() {
         if (accept("@")) {
-            return new Filter.Query(false, selectors());
+            relativePaths++;
+            var selectors = selectors();
+            relativePaths--;
+            return new Filter.Query(false, selectors);
         } else if (accept("$")) {
+            if (relativePaths > 0) {
+                throw new JsonException.Limit("$ is not supported in a filter within a path from @, because Redis takes it"
+                        + " for that @ instead of the root");
+            }
             return new Filter.Query(true, selectors());
         } else if (isQuote(peek())) {
             var out = new JsonOutput(JsonBudget.unlimited(), 0, SizeLimits.MAX_REQUEST);

@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The JSON commands that set or remove values of any type. */
 public final class JsonWrites {
+    private static final String ONLY_AT_ROOT = "new objects must be created at the root";
+
     private enum Mode {
         SET,
         NX,
@@ -103,7 +105,7 @@ public final class JsonWrites {
     /** Returns whether the draft has changed. */
     private static boolean set(Draft draft, JsonPath path, JsonValue value, Mode mode) {
         if (!draft.exists() && mode != Mode.XX) {
-            RedisException.require(path.isRoot(), "new objects must be created at the root");
+            RedisException.require(path.isRoot(), ONLY_AT_ROOT);
             draft.root = value;
             return true;
         } else if (!draft.exists() || path.isRoot() && mode == Mode.NX) {
@@ -162,23 +164,38 @@ public final class JsonWrites {
         return outermost;
     }
 
-    /** Each triple sees the earlier ones. Nothing is saved until all have succeeded. */
+    /**
+     * Nothing is saved until all triples have succeeded. Redis resolves all paths before it changes anything, so a path
+     * that an earlier triple has redirected is an error.
+     */
     private static Body multiSet(Invocation call) {
         if (call.size() % 3 != 1) {
             throw call.wrongArity();
         }
         return json -> {
             var drafts = new HashMap<ByteString, Draft>();
-            var changed = new LinkedHashSet<Draft>();
-            boolean areAllSet = true;
+            var targetsAtFirst = new HashMap<Integer, List<JsonValue>>();
             for (int i = 1; i < call.size(); i += 3) {
                 json.keys().checkTime();
                 var draft = drafts.get(call.bytes(i));
                 if (draft == null) {
-                    draft = new Draft(json.open(i));
-                    drafts.put(call.bytes(i), draft);
+                    drafts.put(call.bytes(i), new Draft(json.open(i)));
+                } else {
+                    targetsAtFirst.put(i, targets(draft, JsonCall.path(call, i + 1)));
                 }
-                if (set(draft, JsonCall.path(call, i + 1), json.value(i + 2), Mode.SET)) {
+            }
+            var changed = new LinkedHashSet<Draft>();
+            boolean areAllSet = true;
+            for (int i = 1; i < call.size(); i += 3) {
+                json.keys().checkTime();
+                var draft = requireNonNull(drafts.get(call.bytes(i)));
+                var path = JsonCall.path(call, i + 1);
+                var expected = targetsAtFirst.get(i);
+                if (expected != null && !expected.equals(targets(draft, path))) {
+                    throw RedisException.limit("the path of triple " + (i / 3 + 1) + " selects other values after the"
+                            + " earlier triples; send them as separate JSON.SET commands in a transaction");
+                }
+                if (set(draft, path, json.value(i + 2), Mode.SET)) {
                     changed.add(draft);
                 } else {
                     areAllSet = false;
@@ -187,6 +204,21 @@ public final class JsonWrites {
             changed.forEach(draft -> draft.document.save(json.textOf(draft.root()), KeyspaceEvent.JSON_MSET));
             return areAllSet ? Replies.OK : Replies.NIL;
         };
+    }
+
+    /** The values that a path selects, or else the objects that could get its last name. None for the root. */
+    private static List<JsonValue> targets(Draft draft, JsonPath path) {
+        if (path.isRoot()) {
+            return List.of();
+        }
+        RedisException.require(draft.exists(), ONLY_AT_ROOT);
+        var selected = path.select(draft.root());
+        return !selected.isEmpty()
+                ? selected
+                : path.parents(draft.root()).stream()
+                        .map(Match::value)
+                        .filter(parent -> parent.type() == Type.OBJECT)
+                        .toList();
     }
 
     private static Body delete(Invocation call) {

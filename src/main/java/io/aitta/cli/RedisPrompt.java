@@ -46,7 +46,7 @@ final class RedisPrompt implements AutoCloseable {
                     DataCommands.all().stream().map(DataCommand::name),
                     Stream.of(
                             ("cluster command config dbsize discard echo eval eval_ro exec hscan info keys multi ping "
-                                            + "ft.aggregate ft.cursor ft.info ft.search module "
+                                            + "ft.aggregate ft.cursor ft.info ft.search ft.tagvals module "
                                             + "pubsub randomkey role scan script slowlog unwatch wait")
                                     .split(" ")))
             .collect(Collectors.toUnmodifiableSet());

@@ -45,6 +45,7 @@ public record VectorOptions(
     /** How a vector is encoded in a hash field or a query parameter. Elements are little-endian. */
     public enum ElementType {
         FLOAT32(4),
+        /** Only named in an error: the index would round the elements, and could rank vectors differently. */
         FLOAT64(8),
         FLOAT16(2),
         BFLOAT16(2),

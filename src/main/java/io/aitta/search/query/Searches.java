@@ -27,7 +27,7 @@ public final class Searches {
     }
 
     /**
-     * Runs FT.SEARCH or FT.AGGREGATE.
+     * Runs FT.SEARCH, FT.AGGREGATE or FT.TAGVALS.
      *
      * @param table identifies the index's table. A cursor can be read only through the same table
      */
@@ -36,9 +36,11 @@ public final class Searches {
             throw call.wrongArity();
         }
         try {
-            return call.word(0).equals("FT.SEARCH")
-                    ? new SearchCommand(call, view, budget).run(isResp3)
-                    : new AggregateCommand(call, view, budget).run(isResp3, cursors, table);
+            return switch (call.word(0)) {
+                case "FT.SEARCH" -> new SearchCommand(call, view, budget).run(isResp3);
+                case "FT.TAGVALS" -> new TagValues(view, budget).run(call.text(2));
+                default -> new AggregateCommand(call, view, budget).run(isResp3, cursors, table);
+            };
         } catch (JsonException.Limit e) {
             throw RedisException.limit(e.getMessage());
         } catch (JsonException e) {

@@ -1,8 +1,11 @@
 package io.aitta.search.query;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.search.fields.QueryBudget;
 import io.aitta.kv.indexes.Schema;
 import io.aitta.search.text.Stemmer;
 import java.util.Arrays;
@@ -65,6 +68,9 @@ class SearchCommandTest {
             @price:[-$n ($n] -> PARAMS 2 n 10 -> b
             "$w" -> PARAMS 2 w shoes -> a
             $w* -> PARAMS 2 w SHO -> a
+            "sho"* -> VERBATIM -> a
+            *"d-hot" -> VERBATIM -> b
+            @tag:{*'@y'*} -> VERBATIM -> a
             @price:[10] -> VERBATIM -> a
             @price>=10 -> WITHCOUNT -> a
             @tag:{""} -> TIMEOUT 0 -> c
@@ -186,6 +192,42 @@ class SearchCommandTest {
         var reply = (List<?>) fixture.search(
                 "@v:[VECTOR_RANGE 99 $v]=>{$YIELD_DISTANCE_AS: d}", "RETURN 1 d DIALECT 2 PARAMS 2 v", (Object) target);
         assertThat(List.of(reply.get(2), reply.get(4))).containsExactly(List.of("d", toShort), List.of("d", toLong));
+    }
+
+    @Test
+    void tagValuesAreDistinctAndLeaveOutExpiredKeys() {
+        var fixture = new SearchFixture("ON HASH SCHEMA t TAG u TAG CASESENSITIVE none TAG");
+        for (int i = 0; i < 7; i++) {
+            fixture.write("HSET", "k" + i, "t", "All,T" + i / 2, "u", "Up");
+        }
+        fixture.write("PEXPIRE", "k0", 5).write("PEXPIRE", "k6", 5).redis.nowMillis += 10;
+        assertThat(fixture.tagValues("t")).isEqualTo(List.of("all", "t0", "t1", "t2"));
+        assertThat(fixture.tagValues("u")).isEqualTo(List.of("Up"));
+        assertThat(fixture.tagValues("none")).isEqualTo(List.of());
+    }
+
+    @Test
+    void tagValuesAreCompleteOrAnError() {
+        assertThat(SHOP.tagValues("colour")).isEqualTo("-No such field");
+        assertThat(SHOP.tagValues("title")).isEqualTo("-Not a tag field");
+        assertThat(SHOP.tagValues("hidden")).asString().contains("NOINDEX");
+        var fixture = new SearchFixture("ON HASH SCHEMA t TAG").write("HSET", "a", "t", "x".repeat(40_000));
+        assertThat(fixture.tagValues("t")).asString().contains("FT.TAGVALS cannot list a tag of");
+
+        fixture.write("HSET", "a", "t", "x".repeat(2_000));
+        var memory = new WorkMemory(Long.MAX_VALUE).claim();
+        fixture.budgets = () -> new QueryBudget(() -> 0, 1, memory, 1 << 20, 1_000);
+        assertThat(fixture.tagValues("t")).asString().contains("exceeds maximum allowed size");
+        fixture.budgets = () -> new QueryBudget(() -> 0, 1, memory, 1_000, 1 << 20);
+        assertThat(fixture.tagValues("t")).asString().contains("the query needs more than");
+        fixture.budgets = () -> new QueryBudget(() -> 0, 0, memory, 1 << 20, 1 << 20);
+        assertThat(fixture.tagValues("t")).isEqualTo("-Timeout limit was reached");
+    }
+
+    @Test
+    void vectorsOfDoublesAreRejectedBecauseTheIndexWouldRoundThem() {
+        assertThatThrownBy(() -> new SearchFixture("SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2"))
+                .hasMessageContaining("TYPE FLOAT64 is not supported");
     }
 
     @Test

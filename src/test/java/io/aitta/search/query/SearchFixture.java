@@ -60,6 +60,10 @@ final class SearchFixture {
         return call("FT.AGGREGATE", query, options, more);
     }
 
+    Object tagValues(String field) {
+        return call("FT.TAGVALS", field, "");
+    }
+
     /** The keys of the first hundred hits in dialect 2, in the order of the reply. */
     List<Object> keys(String query, Object... more) {
         var reply = search(query, "NOCONTENT LIMIT 0 100 DIALECT 2", more);

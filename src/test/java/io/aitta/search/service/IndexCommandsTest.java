@@ -31,6 +31,10 @@ class IndexCommandsTest extends RedisNodeFixture {
         }
     }
 
+    private void awaitExpiry(String existsCommand) {
+        Await.until(existsCommand + " replies 0", () -> call(existsCommand).equals(0L));
+    }
+
     @Test
     void anIndexCoversEarlierAndLaterKeysOfItsTypeAndPrefix() {
         call("HSET doc:1 title one");
@@ -45,14 +49,14 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
-    void anExpiredKeyIsNotCountedAndAPersistedOneIs() throws InterruptedException {
+    void anExpiredKeyIsNotCountedAndAPersistedOneIs() {
         call("FT.CREATE i SCHEMA n NUMERIC");
         call("HSET a n 1");
         call("HSET b n 2");
         assertThat(info("i", "num_docs")).isEqualTo(2L);
         call("PEXPIRE a 1");
         call("EXPIRE b 1000");
-        Thread.sleep(2);
+        awaitExpiry("EXISTS a");
         assertThat(info("i", "num_docs")).isEqualTo(1L);
         call("PERSIST b");
         assertThat(info("i", "num_docs")).isEqualTo(1L);
@@ -200,13 +204,13 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
-    void anExpiredHashFieldNoLongerMatches() throws InterruptedException {
+    void anExpiredHashFieldNoLongerMatches() {
         call("FT.CREATE i SCHEMA t TAG u TAG");
         call("HSET k t x u y");
         assertThat(call("FT.SEARCH i @t:{x} NOCONTENT").toString()).isEqualTo("[1, k]");
         call("HPEXPIRE k 30 FIELDS 1 t");
         call("FT.SEARCH i *");
-        Thread.sleep(31);
+        awaitExpiry("HEXISTS k t");
         assertThat(call("FT.SEARCH i @t:{x}").toString()).isEqualTo("[0]");
         assertThat(call("FT.SEARCH i @u:{y}").toString()).isEqualTo("[1, k, [u, y]]");
     }
@@ -236,6 +240,19 @@ class IndexCommandsTest extends RedisNodeFixture {
                                 "2")
                         .toString())
                 .isEqualTo("[1, a]");
+    }
+
+    @Test
+    void tagValuesAreThoseOfTheCurrentDocuments() {
+        call("FT.CREATE i SCHEMA t TAG");
+        call("HSET a t Red,blue");
+        call("HSET b t red,deleted");
+        call("HSET c t replaced");
+        assertThat(call("FT.TAGVALS i t")).isEqualTo(List.of("blue", "deleted", "red", "replaced"));
+        call("DEL b");
+        call("HSET c t green");
+        assertThat(call("FT.TAGVALS i t")).isEqualTo(List.of("blue", "green", "red"));
+        assertThat(call("FT.TAGVALS none t")).isEqualTo("-none: no such index");
     }
 
     @Test

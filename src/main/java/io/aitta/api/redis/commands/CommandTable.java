@@ -84,6 +84,7 @@ public final class CommandTable {
         addExclusive("ft.cursor", -4, Right.READ, Keys.NONE, SearchCommands::search);
         addExclusive("ft.info", 2, Right.READ, Keys.NONE, SearchCommands::search);
         addExclusive("ft.search", -3, Right.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.tagvals", 3, Right.READ, Keys.NONE, SearchCommands::search);
         add("module", -2, Right.ANY_TOKEN, Keys.NONE, Modules::module);
 
         // Transactions. This WATCH replaces the data command of the same name, which it calls to read the keys'

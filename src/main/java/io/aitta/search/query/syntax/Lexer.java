@@ -102,10 +102,24 @@ final class Lexer {
         return add(new Token(Kind.TERM, pattern, offset, isParameter, Form.WILDCARD), end + 1);
     }
 
+    /** From dialect 2 on, a star before or after the quotes makes the quoted text one suffix, prefix or infix. */
     private boolean readQuoted() {
-        char quote = query.charAt(offset);
-        int end = quote == '"' || (quote == '\'' && !isLegacy) ? closingQuote(offset) : -1;
-        return end >= 0 && add(new Token(Kind.QUOTED, query.substring(offset + 1, end), offset), end + 1);
+        boolean hasLeadingStar = !isLegacy && at(offset) == '*';
+        int start = offset + (hasLeadingStar ? 1 : 0);
+        int end = at(start) == '"' || (at(start) == '\'' && !isLegacy) ? closingQuote(start) : -1;
+        if (end < 0) {
+            return false;
+        }
+        boolean hasTrailingStar = !isLegacy && at(end + 1) == '*';
+        var form = formOf(hasLeadingStar, hasTrailingStar);
+        var kind = form == Form.EXACT ? Kind.QUOTED : Kind.TERM;
+        return add(new Token(kind, query.substring(start + 1, end), offset, false, form), end + (hasTrailingStar ? 2 : 1));
+    }
+
+    private static Form formOf(boolean hasLeadingStar, boolean hasTrailingStar) {
+        return hasLeadingStar
+                ? (hasTrailingStar ? Form.INFIX : Form.SUFFIX)
+                : (hasTrailingStar ? Form.PREFIX : Form.EXACT);
     }
 
     private int closingQuote(int opening) {
@@ -147,9 +161,7 @@ final class Lexer {
             return false;
         }
         boolean hasTrailingStar = at(end) == '*';
-        var form = hasLeadingStar
-                ? (hasTrailingStar ? Form.INFIX : Form.SUFFIX)
-                : (hasTrailingStar ? Form.PREFIX : Form.EXACT);
+        var form = formOf(hasLeadingStar, hasTrailingStar);
         var token = new Token(Kind.TERM, query.substring(start, end), offset, isParameter, form);
         return add(token, end + (hasTrailingStar ? 1 : 0));
     }

@@ -35,6 +35,9 @@ import picocli.CommandLine.Option;
 final class SearchCompare implements Callable<Integer> {
     private static final List<Contender> SYSTEMS = List.of(Contender.AITTA_1, Contender.KVROCKS_1, Contender.REDIS_1);
 
+    /** Aitta's shortest warm-up. Under load, the JIT compiler gets only a part of a core. */
+    private static final Duration JIT_TIME = Duration.ofSeconds(20);
+
     @Option(
             names = "--only",
             paramLabel = "SYSTEM",
@@ -92,6 +95,13 @@ final class SearchCompare implements Callable<Integer> {
     private Duration maxLoadTime;
 
     @Option(
+            names = "--kvrocks-vector-time",
+            paramLabel = "TIME",
+            defaultValue = "30s",
+            description = "A lower limit for loading the vectors into Kvrocks (default: ${DEFAULT-VALUE}).")
+    private Duration maxKvrocksVectorTime;
+
+    @Option(
             names = "--fashion-mnist",
             paramLabel = "DIR",
             defaultValue = "/usr/share/datasets/fashion-mnist",
@@ -139,7 +149,8 @@ final class SearchCompare implements Callable<Integer> {
             Files.deleteIfExists(resultOf(system));
             System.err.println(system + ": starting ...");
             try (var servers = new Servers(1, dataDir, output.resolve("search-" + system + ".log"))) {
-                Measurement.save(measure(system, ApplicationCompare.start(system, servers), images), resultOf(system));
+                var server = ApplicationCompare.start(system, servers);
+                Measurement.save(measure(system, server, servers.onlyProcess().toHandle(), images), resultOf(system));
             } catch (IOException | RuntimeException | AssertionError e) {
                 System.err.println(system + ": FAILED: " + Compare.describe(e));
                 hasFailed = true;
@@ -150,19 +161,21 @@ final class SearchCompare implements Callable<Integer> {
     }
 
     /** @param images null to omit vector search */
-    private Saved measure(Contender system, ApplicationCompare.Server server, FashionMnist images)
+    private Saved measure(Contender system, ApplicationCompare.Server server, ProcessHandle process, FashionMnist images)
             throws InterruptedException {
         var cells = new LinkedHashMap<String, String>();
         BiConsumer<String, String> results = (row, cell) -> {
             System.err.printf("%s: %-36s %s%n", server.name(), row, cell);
             cells.put(row, cell);
         };
-        var steps = new SearchSteps(server.port(), duration, maxWarmUp, maxLoadTime);
+        var minWarmUp = system.product == Product.AITTA ? JIT_TIME : Duration.ZERO;
+        var steps = new SearchSteps(process, server.port(), duration, minWarmUp, maxWarmUp, maxLoadTime);
         if (documents > 0 && system.product != Product.REDIS) {
             new DocumentLoads(steps, results).measureJson(documents);
         }
         if (images != null) {
-            new VectorLoads(system.product, images, steps, results).measure(candidates);
+            var limited = system.product == Product.KVROCKS ? steps.withLoadTimeAtMost(maxKvrocksVectorTime) : steps;
+            new VectorLoads(system.product, images, limited, results).measure(candidates);
         }
         // Last, so that no other measurement runs beside the merges of the large index.
         if (documents > 0 && system.product == Product.AITTA) {

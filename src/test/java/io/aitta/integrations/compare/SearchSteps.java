@@ -18,9 +18,14 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * How {@code deploy/compare search} loads data into one server, and measures requests. The words of a command are
  * {@code byte[]}, or objects whose text is sent.
  *
+ * @param minWarmUp the time for a JIT compiler, during which a rate can look level although it is not
  * @param maxLoadTime after which loading ends with fewer documents
  */
-record SearchSteps(int port, Duration duration, Duration maxWarmUp, Duration maxLoadTime) {
+record SearchSteps(
+        ProcessHandle process, int port, Duration duration, Duration minWarmUp, Duration maxWarmUp, Duration maxLoadTime) {
+
+    /** A server is idle if it uses less CPU time than this in a second. */
+    private static final Duration IDLE_CPU_TIME = Duration.ofMillis(150);
 
     private static final int MAX_BATCH = 1000;
 
@@ -54,11 +59,12 @@ record SearchSteps(int port, Duration duration, Duration maxWarmUp, Duration max
     }
 
     /**
-     * Writes documents in pipelines on one connection.
+     * Writes documents in pipelines on one connection. Then it waits, without counting that time, until the server has
+     * finished its merges and compactions.
      *
      * @param index Aitta's index, whose searches must count all documents before the time is taken; null for none
      */
-    Loaded load(int count, IntFunction<Object[]> write, String index) {
+    Loaded load(int count, IntFunction<Object[]> write, String index) throws InterruptedException {
         var begin = Instant.now();
         int written = 0;
         try (var server = ClosedLoop.connect(port)) {
@@ -74,8 +80,34 @@ record SearchSteps(int port, Duration duration, Duration maxWarmUp, Duration max
                 awaitIndexed(server, index, written);
             }
         }
-        return new Loaded(
+        var loaded = new Loaded(
                 written, written * 1e9 / Duration.between(begin, Instant.now()).toNanos());
+        awaitIdle();
+        return loaded;
+    }
+
+    private void awaitIdle() throws InterruptedException {
+        var begin = Instant.now();
+        Duration used;
+        do {
+            var before = cpuTime();
+            Thread.sleep(1000);
+            used = cpuTime().minus(before);
+        } while (used.compareTo(IDLE_CPU_TIME) > 0 && Instant.now().isBefore(begin.plus(maxLoadTime)));
+        System.err.printf(
+                "the server is %s %d s after the load%n",
+                used.compareTo(IDLE_CPU_TIME) > 0 ? "still busy" : "idle",
+                Duration.between(begin, Instant.now()).toSeconds());
+    }
+
+    private Duration cpuTime() {
+        return process.info().totalCpuDuration().orElseThrow();
+    }
+
+    /** For a server that would not finish a load in the usual time anyway. */
+    SearchSteps withLoadTimeAtMost(Duration limit) {
+        var time = limit.compareTo(maxLoadTime) < 0 ? limit : maxLoadTime;
+        return new SearchSteps(process, port, duration, minWarmUp, maxWarmUp, time);
     }
 
     private static void writeBatch(Jedis server, int first, int end, IntFunction<Object[]> write) {
@@ -118,8 +150,9 @@ record SearchSteps(int port, Duration duration, Duration maxWarmUp, Duration max
     Result measure(int connections, Consumer<Jedis> before, Consumer<Jedis> request) throws InterruptedException {
         var loop = new ClosedLoop(port, connections);
         var warmUp = new WarmUp();
-        for (var end = Instant.now().plus(maxWarmUp);
-                !warmUp.isLevel() && Instant.now().isBefore(end); ) {
+        var begin = Instant.now();
+        while (Instant.now().isBefore(begin.plus(maxWarmUp))
+                && (Instant.now().isBefore(begin.plus(minWarmUp)) || !warmUp.isLevel())) {
             warmUp.addRound(List.of(
                     loop.run(duration.dividedBy(ROUND_DIVISOR), before, request).perSecond()));
         }

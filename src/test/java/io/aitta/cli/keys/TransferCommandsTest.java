@@ -268,7 +268,8 @@ class TransferCommandsTest extends SingleNodeFixture {
     void aFailedExportIsResumed() throws Exception {
         String file = file("late.jsonl");
         proxy.rejectNext(Status.Code.INVALID_ARGUMENT, "BAD_CURSOR", "no such cursor");
-        var failed = proxied.run("export", file);
+        // Otherwise the rejected request would be the one for the indexes, before the export has begun.
+        var failed = proxied.run("export", file, "--skip-indexes");
         assertThat(failed.err()).isEqualTo("aitta export: no such cursor (BAD_CURSOR); --resume continues from here\n");
         var early = shell.run("import", file);
         assertThat(early.err()).contains("says that the export of this file is incomplete");

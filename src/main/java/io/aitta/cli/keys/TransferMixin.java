@@ -40,8 +40,9 @@ final class TransferMixin {
 
     @Option(
             names = "--skip-indexes",
-            description = "Copy only the keys. Otherwise, search indexes that cannot be copied are an error: those of a "
-                    + "table in an export to a file, and those of Redis in an import.")
+            description =
+                    "Copy only the keys. Otherwise, search indexes that cannot be copied are an error: those of a "
+                            + "table in an export to a file, and those of Redis in an import.")
     private boolean skipIndexes;
 
     @Option(

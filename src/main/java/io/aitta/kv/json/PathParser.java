@@ -157,8 +157,9 @@ final class PathParser {
             return new Filter.Query(false, selectors);
         } else if (accept("$")) {
             if (relativePaths > 0) {
-                throw new JsonException.Limit("$ is not supported in a filter within a path from @, because Redis takes it"
-                        + " for that @ instead of the root");
+                throw new JsonException.Limit(
+                        "$ is not supported in a filter within a path from @, because Redis takes it"
+                                + " for that @ instead of the root");
             }
             return new Filter.Query(true, selectors());
         } else if (isQuote(peek())) {

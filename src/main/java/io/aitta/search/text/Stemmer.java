@@ -2,6 +2,7 @@ package io.aitta.search.text;
 
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 import org.tartarus.snowball.SnowballStemmer;
 
 /** The Snowball stemmer of a language, which is what Redis uses. Not thread-safe, and cheap to create. */
@@ -11,6 +12,16 @@ public final class Stemmer {
     private static final int MAX_LENGTH = 256;
 
     private static final Map<String, Class<? extends SnowballStemmer>> CLASSES = new ConcurrentHashMap<>();
+
+    private record Known(Class<?> language, String word, String stem) {}
+
+    private static final int MAX_CACHED_LENGTH = 24;
+
+    /**
+     * Recent stems by the hash of their words, for all threads: at most 3 MiB. Most words of a text are frequent ones,
+     * and stemming them again took a quarter of the indexer's time. Entries are immutable, so a race only loses one.
+     */
+    private static final @Nullable Known[] CACHE = new Known[1 << 14];
 
     private final SnowballStemmer snowball;
 
@@ -37,9 +48,22 @@ public final class Stemmer {
 
     /** @param word in lower case */
     public String stem(String word) {
-        if (word.length() > MAX_LENGTH) {
-            return word;
+        if (word.length() > MAX_CACHED_LENGTH) {
+            return word.length() > MAX_LENGTH ? word : compute(word);
         }
+        int slot = word.hashCode() & (CACHE.length - 1);
+        var known = CACHE[slot];
+        if (known == null
+                || known.language() != snowball.getClass()
+                || !known.word().equals(word)) {
+            String stem = compute(word);
+            known = new Known(snowball.getClass(), word, stem.equals(word) ? word : stem);
+            CACHE[slot] = known;
+        }
+        return known.stem();
+    }
+
+    private String compute(String word) {
         snowball.setCurrent(word);
         snowball.stem();
         return snowball.getCurrent();

@@ -1,10 +1,15 @@
 package io.aitta.search.text;
 
+import com.google.common.collect.ImmutableList;
+import com.google.common.collect.Iterables;
 import com.google.common.hash.Hashing;
 import io.aitta.kv.indexes.Schema;
 import io.aitta.kv.indexes.SchemaField;
 import io.aitta.kv.indexes.SchemaField.Flag;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.apache.lucene.analysis.TokenStream;
@@ -38,6 +43,9 @@ public final class TextFields {
 
     /** Bounds the factor of a field's WEIGHT, so that the length of a document cannot overflow. */
     private static final int MAX_FACTOR = 1 << 24;
+
+    /** Up to this much text of a document is divided into words only once. The lists of words take under 1 MiB. */
+    private static final int MAX_LISTED_CHARACTERS = 32 << 10;
 
     private static final FieldType TYPE = new FieldType();
 
@@ -88,17 +96,20 @@ public final class TextFields {
             length = new Length();
             document.add(length);
         }
-        document.add(new Field(words(field), new Tokens(schema, field, values, length.positions, word -> word), TYPE));
-        if (!field.has(Flag.NOSTEM)) {
-            var stemmer = new Stemmer(schema.language());
-            var stems = new Tokens(schema, field, values, length.positions, word -> stemToIndex(stemmer, word));
-            document.add(new Field(stems(field), stems, TYPE));
-        }
+        var texts = new ArrayList<Iterable<String>>(values.size());
         long words = 0;
         for (String value : values) {
-            for (var tokenizer = new Tokenizer(value, schema.stopWords()); tokenizer.next() != null; ) {
-                words++;
-            }
+            length.characters += value.length();
+            var text = Tokenizer.words(value, schema.stopWords());
+            text = length.characters <= MAX_LISTED_CHARACTERS ? ImmutableList.copyOf(text) : text;
+            words += Iterables.size(text);
+            texts.add(value.isEmpty() && field.has(Flag.INDEXEMPTY) ? List.of("") : text);
+        }
+        document.add(new Field(words(field), new Tokens(texts, length.positions, word -> word), TYPE));
+        if (!field.has(Flag.NOSTEM)) {
+            var stemmer = new Stemmer(schema.language());
+            var stems = new Tokens(texts, length.positions, word -> stemToIndex(stemmer, word));
+            document.add(new Field(stems(field), stems, TYPE));
         }
         length.positions += words + (VALUE_GAP - 1L) * Math.max(0, values.size() - 1);
         length.setLongValue(length.numericValue().longValue() + words * frequencyFactor(field));
@@ -109,9 +120,10 @@ public final class TextFields {
         return stem.equals(word) ? null : stem;
     }
 
-    /** The field {@link #LENGTH}. It also remembers how many positions the document's earlier fields have used. */
+    /** The field {@link #LENGTH}. It also remembers the positions and characters of the document's earlier fields. */
     private static final class Length extends NumericDocValuesField {
         private long positions;
+        private long characters;
 
         Length() {
             super(LENGTH, 0L);
@@ -122,29 +134,20 @@ public final class TextFields {
     private static final class Tokens extends TokenStream {
         private final BytesTermAttribute term = addAttribute(BytesTermAttribute.class);
         private final PositionIncrementAttribute increment = addAttribute(PositionIncrementAttribute.class);
-        private final Schema schema;
-        private final boolean indexesEmpty;
-        private final List<String> values;
+        private final List<Iterable<String>> values;
         private final long firstPosition;
 
         /** Maps a word to its term, or to null if it has none. */
         private final UnaryOperator<@Nullable String> termOf;
 
-        /** Reads the value before {@link #nextValue}; null before the first. */
-        private @Nullable Tokenizer tokenizer;
+        /** The remaining words of the value before {@link #nextValue}. */
+        private Iterator<String> rest = Collections.emptyIterator();
 
         private int nextValue;
         private long position;
         private long emittedPosition;
 
-        Tokens(
-                Schema schema,
-                SchemaField field,
-                List<String> values,
-                long firstPosition,
-                UnaryOperator<@Nullable String> termOf) {
-            this.schema = schema;
-            this.indexesEmpty = field.has(Flag.INDEXEMPTY);
+        Tokens(List<Iterable<String>> values, long firstPosition, UnaryOperator<@Nullable String> termOf) {
             this.values = values;
             this.firstPosition = firstPosition;
             this.termOf = termOf;
@@ -152,7 +155,7 @@ public final class TextFields {
 
         @Override
         public void reset() {
-            tokenizer = null;
+            rest = Collections.emptyIterator();
             nextValue = 0;
             position = firstPosition;
             emittedPosition = -1;
@@ -176,14 +179,11 @@ public final class TextFields {
 
         /** Returns the empty word for an empty value that is indexed, and null after the last value. */
         private @Nullable String nextWord() {
-            String word = tokenizer == null ? null : tokenizer.next();
-            while (word == null && nextValue < values.size()) {
+            while (!rest.hasNext() && nextValue < values.size()) {
                 position += nextValue == 0 ? 0 : VALUE_GAP - 1;
-                String value = values.get(nextValue++);
-                tokenizer = new Tokenizer(value, schema.stopWords());
-                word = value.isEmpty() && indexesEmpty ? "" : tokenizer.next();
+                rest = values.get(nextValue++).iterator();
             }
-            return word;
+            return rest.hasNext() ? rest.next() : null;
         }
     }
 }

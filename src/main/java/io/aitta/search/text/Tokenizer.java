@@ -1,5 +1,6 @@
 package io.aitta.search.text;
 
+import com.google.common.collect.AbstractIterator;
 import io.aitta.kv.indexes.LetterCase;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,19 @@ public final class Tokenizer {
     /** The form in which a word is indexed and searched. */
     public static String normalize(String word) {
         return LetterCase.lower(word);
+    }
+
+    /** The words of a text. Each iteration reads the text again. */
+    static Iterable<String> words(String text, Set<String> stopWords) {
+        return () -> new AbstractIterator<>() {
+            private final Tokenizer tokenizer = new Tokenizer(text, stopWords);
+
+            @Override
+            protected @Nullable String computeNext() {
+                String word = tokenizer.next();
+                return word == null ? endOfData() : word;
+            }
+        };
     }
 
     /** Returns the next word, or null at the end of the text. */

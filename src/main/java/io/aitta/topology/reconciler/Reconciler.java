@@ -1,8 +1,8 @@
 package io.aitta.topology.reconciler;
 
-import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.raft.Term;
@@ -225,7 +225,8 @@ public final class Reconciler {
                 .filter(id -> topology.partition(id).isPresent())
                 .flatMap(id -> topology.table(id.table()).stream())
                 .filter(TableInfo::isSharded)
-                .map(table -> AlterTableRequest.newBuilder().setName(table.name()).setManualSplits(true))
+                .map(table ->
+                        AlterTableRequest.newBuilder().setName(table.name()).setManualSplits(true))
                 .map(alter -> new ByAdmin(alter.build(), up))
                 .toList();
     }

@@ -2,7 +2,6 @@ package io.aitta.cli.keys;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Files;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.io.Resources;
 import io.aitta.Await;
@@ -13,6 +12,7 @@ import io.aitta.cli.Shell;
 import io.aitta.client.WatchTarget;
 import java.io.IOException;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -149,7 +149,8 @@ class JsonTransferTest extends SingleNodeFixture {
         call("FT.CREATE books ON JSON SCHEMA $.n AS n NUMERIC");
         call("JSON.SET book $ {\"n\":1}");
 
-        String export = "-t indexed export redis://127.0.0.1:" + aitta.redisAddress().getPort() + "/5";
+        String export =
+                "-t indexed export redis://127.0.0.1:" + aitta.redisAddress().getPort() + "/5";
         call("SELECT 5");
         call("FT.CREATE books ON JSON SCHEMA $.other AS n NUMERIC");
 

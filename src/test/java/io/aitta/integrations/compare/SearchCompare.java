@@ -161,7 +161,8 @@ final class SearchCompare implements Callable<Integer> {
     }
 
     /** @param images null to omit vector search */
-    private Saved measure(Contender system, ApplicationCompare.Server server, ProcessHandle process, FashionMnist images)
+    private Saved measure(
+            Contender system, ApplicationCompare.Server server, ProcessHandle process, FashionMnist images)
             throws InterruptedException {
         var cells = new LinkedHashMap<String, String>();
         BiConsumer<String, String> results = (row, cell) -> {

@@ -22,7 +22,12 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * @param maxLoadTime after which loading ends with fewer documents
  */
 record SearchSteps(
-        ProcessHandle process, int port, Duration duration, Duration minWarmUp, Duration maxWarmUp, Duration maxLoadTime) {
+        ProcessHandle process,
+        int port,
+        Duration duration,
+        Duration minWarmUp,
+        Duration maxWarmUp,
+        Duration maxLoadTime) {
 
     /** A server is idle if it uses less CPU time than this in a second. */
     private static final Duration IDLE_CPU_TIME = Duration.ofMillis(150);

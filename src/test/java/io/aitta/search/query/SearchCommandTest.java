@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.aitta.kv.indexes.Schema;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.search.fields.QueryBudget;
-import io.aitta.kv.indexes.Schema;
 import io.aitta.search.text.Stemmer;
 import java.util.Arrays;
 import java.util.List;
@@ -235,5 +235,15 @@ class SearchCommandTest {
         assertThat(Schema.LANGUAGES).allSatisfy(language -> assertThat(new Stemmer(language).stem("words"))
                 .isNotEmpty());
         assertThat(new Stemmer("german").stem("häuser")).isEqualTo("haus");
+        assertThat(new Stemmer("english").stem("häuser")).isEqualTo("häuser");
+    }
+
+    @Test
+    void aTextThatIsTooLongForAListOfWordsHasTheSameStemsAndPositions() {
+        var fixture = new SearchFixture("ON HASH SCHEMA t TEXT u TEXT")
+                .write("HSET", "a", "t", "filler ".repeat(5_000) + "Running the dogs", "u", "bark");
+        assertThat(fixture.keys("run")).containsExactly("a");
+        assertThat(fixture.keys("\"running dogs bark\"")).containsExactly("a");
+        assertThat(fixture.keys("\"filler dogs\"")).isEmpty();
     }
 }

@@ -10,10 +10,10 @@ import static io.aitta.topology.reconciler.Groups.ids;
 import static io.aitta.topology.reconciler.Groups.some;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;

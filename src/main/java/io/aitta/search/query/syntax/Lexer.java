@@ -113,7 +113,8 @@ final class Lexer {
         boolean hasTrailingStar = !isLegacy && at(end + 1) == '*';
         var form = formOf(hasLeadingStar, hasTrailingStar);
         var kind = form == Form.EXACT ? Kind.QUOTED : Kind.TERM;
-        return add(new Token(kind, query.substring(start + 1, end), offset, false, form), end + (hasTrailingStar ? 2 : 1));
+        return add(
+                new Token(kind, query.substring(start + 1, end), offset, false, form), end + (hasTrailingStar ? 2 : 1));
     }
 
     private static Form formOf(boolean hasLeadingStar, boolean hasTrailingStar) {

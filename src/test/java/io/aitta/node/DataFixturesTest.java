@@ -94,6 +94,56 @@ class DataFixturesTest {
             "SELECT split",
             "SET k7 later");
 
+    /**
+     * Since cluster version 3, like {@link #FIRST_WRITES}. They follow the split, so the last ones go through the
+     * table's coordinator.
+     */
+    private static final List<String> FIRST_WRITES_3 = List.of(
+            "FT.CREATE books ON JSON PREFIX 1 book: SCHEMA $.title AS title TEXT $.year AS year NUMERIC SORTABLE"
+                    + " $.tags[*] AS tags TAG $.place AS place GEO"
+                    + " $.vector AS vector VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+            "FT.ALIASADD library books",
+            "JSON.SET book:1 $ " + book("Kalevala", 1835),
+            "JSON.SET book:2 $ " + book("Kanteletar", 1840),
+            "JSON.SET large-json $ {\"null\":null,\"real\":-1.5,\"numbers\":["
+                    + join(3_000, Integer::toString).replace(' ', ',') + "]}",
+            "PEXPIREAT large-json " + EXPIRY,
+            "SELECT split",
+            "MSET " + join(8, i -> "account" + i + " 100"),
+            "RPUSH inbox a b c",
+            "LMOVE inbox done LEFT RIGHT");
+
+    /** Since cluster version 3, like {@link #LATER_WRITES}. The binlogs get locks, write sets and a definition. */
+    private static final List<String> LATER_WRITES_3 = List.of(
+            "JSON.SET book:3 $ " + book("Kalevala", 1849),
+            "JSON.DEL book:2",
+            "JSON.NUMINCRBY large-json $.numbers[2000] 7",
+            "HSET author:1 name Elias",
+            "FT.CREATE authors PREFIX 1 author: SCHEMA name TAG",
+            "SELECT split",
+            "MULTI",
+            "DECRBY account0 30",
+            "INCRBY account1 10",
+            "INCRBY account2 20",
+            "LMOVE inbox done LEFT RIGHT",
+            "EXEC");
+
+    private static final List<String> READS_3 = List.of(
+            "JSON.MGET book:1 book:2 book:3 $",
+            "JSON.GET large-json $.numbers[1999:2002]",
+            "JSON.GET large-json $.real",
+            "JSON.ARRLEN large-json $.numbers",
+            "PEXPIRETIME large-json",
+            "FT.SEARCH library kalevala SORTBY year RETURN 1 year",
+            "FT.SEARCH books @tags:{poems} SORTBY year DESC NOCONTENT",
+            "FT.SEARCH authors @name:{elias}",
+            "FT._DEFINITIONS",
+            "SELECT split",
+            "MGET " + join(8, i -> "account" + i),
+            "LRANGE inbox 0 -1",
+            "LRANGE done 0 -1",
+            "SELECT default");
+
     private static final List<String> READS = List.of(
             "DBSIZE",
             "MGET string later deleted",
@@ -121,8 +171,11 @@ class DataFixturesTest {
             "SELECT split",
             "MGET " + join(40, i -> "k" + i));
 
-    /** The releases whose incremental backups have a format of their own, which is no longer restored. */
-    private static final List<String> HAVE_INCREMENTAL_FILES = List.of("0.1.0", "0.2.0");
+    /**
+     * The releases whose fixtures are not of cluster version 3. Their incremental backups have a format of their own,
+     * which is no longer restored.
+     */
+    private static final List<String> BEFORE_VERSION_3 = List.of("0.1.0", "0.2.0");
 
     @TempDir
     Path dir;
@@ -139,6 +192,16 @@ class DataFixturesTest {
             hasTheDataOf(release, node);
             assertThat(run(dir, node, "-t ordered scan --ordered")).containsSubsequence("a", "1", "b", "2");
             run(dir, node, "-t split set written again");
+            if (!isBeforeVersion3(release)) {
+                // The coordinator and the indexer continue where they have stopped.
+                var writes = List.of(
+                        "JSON.SET book:4 $ " + book("Aapinen", 1543),
+                        "FT.SEARCH library aapinen NOCONTENT",
+                        "SELECT split",
+                        "DEL " + join(8, i -> "account" + i));
+                assertThat(send(node, writes))
+                        .contains(writes.get(1) + ARROW + "[1, book:4]", writes.get(3) + ARROW + 8);
+            }
         }
     }
 
@@ -148,7 +211,7 @@ class DataFixturesTest {
         Path backup = unzip(release.resolve("backup.zip"), dir.resolve("backup"));
         try (var node = start(dir, dir.resolve("data"))) {
             run(dir, node, "backup verify " + backup);
-            if (!HAVE_INCREMENTAL_FILES.contains(release.getFileName().toString())) {
+            if (!isBeforeVersion3(release)) {
                 run(dir, node, "restore " + backup);
             } else {
                 var rejected = new Shell(node.endpoint())
@@ -171,10 +234,12 @@ class DataFixturesTest {
             run(dir, node, "-t ordered set added afterwards");
             run(dir, node, "backup create " + backup);
 
-            assertThat(fingerprintsInNewBackup(node, "before"))
-                    .as("a node of 0.2.0 would reject a position with a fingerprint")
-                    .containsOnly(Fingerprint.UNKNOWN);
-            run(dir, node, "upgrade finalize --yes");
+            if (isBeforeVersion3(release)) {
+                assertThat(fingerprintsInNewBackup(node, "before"))
+                        .as("a node of 0.2.0 would reject a position with a fingerprint")
+                        .containsOnly(Fingerprint.UNKNOWN);
+                run(dir, node, "upgrade finalize --yes");
+            }
             run(dir, node, "-t ordered set added afterwards");
             assertThat(fingerprintsInNewBackup(node, "after")).isNotEmpty().doesNotContain(Fingerprint.UNKNOWN);
         }
@@ -210,6 +275,10 @@ class DataFixturesTest {
                 .hasMessageContaining("has cluster version 1")
                 .hasMessageContaining("Finalize the upgrade with release 0.2.0 first");
         assertThat(contentOf(data)).isEqualTo(before);
+    }
+
+    private static boolean isBeforeVersion3(Path release) {
+        return BEFORE_VERSION_3.contains(release.getFileName().toString());
     }
 
     /** The later writes that have changed something. Release 0.1.0 has no arrays. */
@@ -262,23 +331,27 @@ class DataFixturesTest {
             run(dir, node, "table create split");
             send(node, FIRST_WRITES);
             run(dir, node, "table split split --partitions 4 --wait");
+            send(node, FIRST_WRITES_3);
             // The reads run as a user of the cluster, and begin with a stored script.
             reads.add("AUTH reader "
                     + run(dir, node, "user create reader read-only").strip());
             String loaded =
                     send(node, List.of(reads.get(0), "SCRIPT LOAD return(42)")).get(1);
             reads.add("EVALSHA_RO " + loaded.substring(loaded.indexOf(ARROW) + ARROW.length()) + " 0");
+            reads.addAll(READS_3);
             reads.addAll(READS);
         }
         // The backups are made from a copy, because the topology records their path.
         try (var node = start(dir, unzip(zip(data, dir.resolve("copy.zip")), dir.resolve("copy")))) {
             run(dir, node, "backup create " + backup);
             send(node, LATER_WRITES);
+            send(node, LATER_WRITES_3);
             run(dir, node, "backup create " + backup);
         }
         Path earlierStore = zip(data.resolve("store"), dir.resolve("store.zip"));
         try (var node = start(dir, data)) {
             send(node, LATER_WRITES);
+            send(node, LATER_WRITES_3);
             Files.write(fixtures.resolve("replies.txt"), send(node, reads));
         }
         // As after a crash, the store is behind the binlogs.
@@ -294,6 +367,8 @@ class DataFixturesTest {
         return AittaNode.builder()
                 .dataDir(data)
                 .set("aitta.node.id", "n1")
+                // A search waits for the build of its index until the deadline.
+                .set("aitta.grpc.default-deadline", "60s")
                 .set("aitta.security.token-file", tokens)
                 .start()
                 .awaitReady(LIMIT);
@@ -316,6 +391,11 @@ class DataFixturesTest {
                     .map(command -> command + ARROW + redis.run(command))
                     .toList();
         }
+    }
+
+    private static String book(String title, int year) {
+        return "{\"title\":\"" + title + "\",\"year\":" + year
+                + ",\"tags\":[\"poems\"],\"place\":\"24.94,60.17\",\"vector\":[1," + year + "]}";
     }
 
     private static String join(int count, IntFunction<String> item) {

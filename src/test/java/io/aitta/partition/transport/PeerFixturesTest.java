@@ -18,6 +18,7 @@ import io.aitta.health.Heartbeat;
 import io.aitta.proto.record.v1.DataProto;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.SearchProto;
 import io.aitta.proto.record.v1.StreamProto;
 import io.aitta.proto.record.v1.TopologyRecord;
 import io.aitta.raft.PeerMessage;
@@ -169,6 +170,7 @@ class PeerFixturesTest {
         for (FileDescriptor file : List.of(
                 Operation.getDescriptor().getFile(),
                 DataProto.getDescriptor(),
+                SearchProto.getDescriptor(),
                 StreamProto.getDescriptor(),
                 NodeReport.getDescriptor().getFile(),
                 TopologyRecord.getDescriptor().getFile())) {

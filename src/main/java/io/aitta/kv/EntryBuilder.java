@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.Parser;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
@@ -23,6 +25,9 @@ import java.util.List;
 final class EntryBuilder {
     /** @param maxBytes the target size, which {@link Evaluator#evaluate(List, long, long, int)} explains */
     record Capacity(long maxBytes, int maxOperations) {}
+
+    /** The approximate heap size of the objects of a {@link Change}, in addition to its serialized size. */
+    private static final int CHANGE_OVERHEAD = 200;
 
     private final LogTail before;
     private final Capacity capacity;
@@ -247,10 +252,14 @@ final class EntryBuilder {
      * A complete entry.
      *
      * @param tail the partition's state after the entry
-     * @param pending what later entries need from this one until the store has applied it
-     * @param bugs see {@link OperationRunner#bugs}
+     * @param sessions the changes of the write sessions, which are also in {@code effects}
      */
-    record Built(Effects.Builder effects, LogTail tail, PendingEntries.Entry pending, List<RuntimeException> bugs) {}
+    record Built(Effects.Builder effects, LogTail tail, List<SessionUpdate> sessions) {}
+
+    /** See {@link OperationRunner#bugs}. */
+    List<RuntimeException> bugs() {
+        return runner.bugs();
+    }
 
     /** All changes of the entry. */
     List<Change> changes() {
@@ -283,8 +292,14 @@ final class EntryBuilder {
         return new Built(
                 effects,
                 new LogTail(slots(), position(), keys.revision(), keys.mayHoldCollections(), keys.following()),
-                new PendingEntries.Entry(rows.batch(), rows.rowBytes() + outcomeBytes, claim, updates),
-                runner.bugs());
+                updates);
+    }
+
+    /** Serializes the entry after {@link #build}, and returns what the primary keeps until the store has applied it. */
+    PendingEntries.Entry toPending() {
+        var decoded = new DecodedEntry(EffectsCodec.withRecordVersion(effects), rows.batch());
+        long heapBytes = rows.rowBytes() + bytes() + (long) CHANGE_OVERHEAD * changes().size();
+        return new PendingEntries.Entry(decoded.effects().toByteArray(), decoded, heapBytes, claim);
     }
 
     /** Releases the memory of an entry that will not be built. */

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapShare;
@@ -213,7 +214,7 @@ public final class Evaluator {
         Invariant.check(!holdsLocks(), "a partition splits while it has locked keys");
         var entry = beginEntry(new EntryBuilder.Capacity(0, 0));
         entry.effects().setSplit(split);
-        return EffectsCodec.encode(finish(entry).effects());
+        return finish(entry);
     }
 
     private void advanceTime(long nowMillis) {
@@ -247,25 +248,25 @@ public final class Evaluator {
             expiryDebt.postponeRequests();
         }
         var deliveries = waiterService.respondToPolls();
-        var built = finish(entry);
+        byte[] data = finish(entry);
         return new Result(
-                EffectsCodec.encode(built.effects()),
+                data,
                 evaluated.responses(),
                 deliveries,
-                built.bugs(),
+                entry.bugs(),
                 evaluated.delayOfNext(requests.size()),
                 expiredKeysIn(entry.changes()),
                 locks.waits().takeNotices());
     }
 
-    /** Completes an entry, which becomes pending. */
-    private EntryBuilder.Built finish(EntryBuilder entry) {
-        var built = entry.build(sessions, clock.millis());
-        tail = built.tail();
+    /** Completes an entry, which becomes pending, and returns its data. */
+    private byte[] finish(EntryBuilder entry) {
+        tail = entry.build(sessions, clock.millis()).tail();
         expiryDebt.incur(entry.changes());
-        pending.add(built.pending());
+        var added = entry.toPending();
+        pending.add(added);
         sessions.unloadIfMemoryIsShort(pending.sessionUpdates());
-        return built;
+        return added.data();
     }
 
     private static int expiredKeysIn(List<Change> changes) {
@@ -283,6 +284,16 @@ public final class Evaluator {
      */
     public void rejectGrowth(Optional<String> reason) {
         growthRejection = reason;
+    }
+
+    /**
+     * Decodes the entry that the store applies next. That costs nothing if {@code entry} is the very array that this
+     * evaluator has returned for its oldest pending entry. The caller must call {@link #applied} before it evaluates again.
+     *
+     * @throws IllegalArgumentException if the bytes are not an entry
+     */
+    public DecodedEntry decode(byte[] entry) {
+        return pending.decode(entry);
     }
 
     /** Reports that the store has applied the oldest pending entry. */

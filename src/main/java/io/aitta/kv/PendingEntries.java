@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.common.collect.Iterables;
 import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
-import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.SessionUpdate;
@@ -18,8 +18,15 @@ import java.util.List;
  * {@link WorkMemory}. Not thread-safe.
  */
 final class PendingEntries {
-    /** @param bytes the heap that the entry's rows and outcomes take, including what {@code memory} covers */
-    record Entry(RowBatch rows, long bytes, WorkMemory.Claim memory, List<SessionUpdate> sessions) {
+    /**
+     * @param data the entry as it is in the log
+     * @param bytes the heap that the entry's rows, changes and outcomes take, including what {@code memory} covers
+     */
+    record Entry(byte[] data, DecodedEntry decoded, long bytes, WorkMemory.Claim memory) {
+        List<SessionUpdate> sessions() {
+            return decoded.effects().getSessionsList();
+        }
+
         long unclaimedBytes() {
             return Math.max(0, bytes - memory.bytes());
         }
@@ -41,6 +48,12 @@ final class PendingEntries {
         charge.set(charge.bytes() + entry.unclaimedBytes());
     }
 
+    /** See {@link Evaluator#decode}. */
+    DecodedEntry decode(byte[] data) {
+        var oldest = entries.peekFirst();
+        return oldest != null && oldest.data() == data ? oldest.decoded() : DecodedEntry.decode(data);
+    }
+
     /** Removes the oldest entry, which the store has applied, and returns its session updates. */
     List<SessionUpdate> removeOldest() {
         Invariant.check(!entries.isEmpty(), "the store has applied an entry that the evaluator has not produced");
@@ -59,7 +72,7 @@ final class PendingEntries {
     RowReader over(RowReader store) {
         var rows = store;
         for (var entry : entries) {
-            rows = entry.rows().over(rows);
+            rows = entry.decoded().changedRows().over(rows);
         }
         return rows;
     }

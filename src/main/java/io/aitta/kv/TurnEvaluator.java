@@ -161,11 +161,11 @@ final class TurnEvaluator {
                 EffectsCodec.encode(effects),
                 requests.responses(),
                 Map.of(),
-                built.bugs(),
+                entry.bugs(),
                 requests.delayOfNext(),
                 0,
                 List.of());
-        return new Built(result, built.tail(), built.pending().sessions(), byPartition);
+        return new Built(result, built.tail(), built.sessions(), byPartition);
     }
 
     TurnSummary summary() {

@@ -120,6 +120,7 @@ public final class MemoryState implements RowReader {
     void commit(int left) {
         while (uncommitted.size() > left) {
             byte[] entry = uncommitted.remove();
+            OwnEntries.checkEqualsDecoded(evaluator, entry);
             write(EffectsCodec.decode(entry));
             entries.add(entry);
             evaluator.applied();

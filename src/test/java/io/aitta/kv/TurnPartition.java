@@ -199,6 +199,7 @@ final class TurnPartition {
     /** Commits the oldest entry, and returns the action that responds. */
     private Runnable commit() {
         var oldest = uncommitted.remove();
+        OwnEntries.checkEqualsDecoded(evaluator, oldest.entry);
         apply(EffectsCodec.decode(oldest.entry));
         evaluator.applied();
         return oldest.respond;

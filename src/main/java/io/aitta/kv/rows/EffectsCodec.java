@@ -27,6 +27,11 @@ public final class EffectsCodec {
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
+        return withRecordVersion(effects).toByteArray();
+    }
+
+    /** Completes the effects of an entry with the lowest record version that has all their fields. */
+    public static Effects withRecordVersion(Effects.Builder effects) {
         int version = RECORD_VERSION;
         boolean changesIndex = false;
         for (var change : effects.getChangesList()) {
@@ -36,8 +41,7 @@ public final class EffectsCodec {
             }
         }
         return effects.setRecordVersion(effects.hasLocks() || changesIndex ? LOCKS_RECORD_VERSION : version)
-                .build()
-                .toByteArray();
+                .build();
     }
 
     /**

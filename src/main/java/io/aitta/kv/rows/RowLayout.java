@@ -89,14 +89,7 @@ public final class RowLayout {
 
     /** The rows that a log entry writes in a replica with this state. */
     public static RowBatch rowsOf(Effects effects, ApplyStateRecordOrBuilder replica) {
-        var rows = new RowBatch();
-        int firstBucket = SlotRanges.of(replica).firstBucket();
-        effects.getChangesList().forEach(change -> write(change, rows));
-        effects.getSessionsList().forEach(update -> write(update, firstBucket, rows));
-        if (replica.getOrderedIndex()) {
-            OrderedIndex.update(effects, rows);
-        }
-        return rows;
+        return DecodedEntry.of(effects).completeRows(replica);
     }
 
     public static void write(Change change, Writer rows) {
@@ -195,7 +188,7 @@ public final class RowLayout {
                 StoredField.newBuilder().setValue(value).build().toByteArray());
     }
 
-    private static void write(SessionUpdate update, int bucket, Writer rows) {
+    static void write(SessionUpdate update, int bucket, Writer rows) {
         for (int slot : update.getDeletedSlotsList()) {
             rows.delete(session(bucket, update.getClientId(), slot));
         }

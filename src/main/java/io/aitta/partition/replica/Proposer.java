@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -357,6 +358,11 @@ class Proposer {
                 coldWrites,
                 local::subscribersOf,
                 local::announcesExpired);
+    }
+
+    /** Decodes the data entry that the store applies next: see {@link Evaluator#decode}. */
+    final DecodedEntry decode(byte[] entry) {
+        return evaluator != null ? evaluator.decode(entry) : DecodedEntry.decode(entry);
     }
 
     /** Called when the store has applied a data entry. */

@@ -134,7 +134,7 @@ final class RaftEffects {
         long term = entry.term().value();
 
         if (entry.command() instanceof Command.Data data) {
-            local.store().apply(index, term, data.batch());
+            local.store().apply(index, term, proposer.decode(data.batch()));
             proposer.applied(entry.term());
             local.resources().counters().bytesApplied().add(data.batch().length);
         } else {

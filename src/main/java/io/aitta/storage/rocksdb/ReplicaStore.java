@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
@@ -58,11 +59,19 @@ public interface ReplicaStore {
      * already, the child is left unchanged, and the parent's rows in the child's slots are deleted.
      *
      * @param index the log index of the entry, which must be the applied index plus one
-     * @param entry a serialized {@code aitta.record.v1.Effects}
+     * @param entry is used up by the call
      * @throws IllegalStateException if {@code index} is not the next one
+     */
+    void apply(long index, long term, DecodedEntry entry);
+
+    /**
+     * Decodes a serialized {@code aitta.record.v1.Effects}, and applies it.
+     *
      * @throws IllegalArgumentException if the entry does not decode
      */
-    void apply(long index, long term, byte[] entry);
+    default void apply(long index, long term, byte[] entry) {
+        apply(index, term, DecodedEntry.decode(entry));
+    }
 
     /**
      * Advances the apply state past an entry that holds no data. {@code membership} is the Raft group's membership as

@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.ApplyStates;
-import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
@@ -121,13 +121,13 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public void apply(long index, long term, byte[] entry) {
-        var effects = EffectsCodec.decode(entry);
+    public void apply(long index, long term, DecodedEntry entry) {
+        var effects = entry.effects();
         if (effects.hasSplit()) {
             engine.guard().run("split a replica", () -> split(index, term, effects));
             return;
         }
-        var written = RowLayout.rowsOf(effects, applyState());
+        var written = entry.completeRows(applyState());
         withApplyLock("apply an entry", () -> {
             cached.write(
                     written,

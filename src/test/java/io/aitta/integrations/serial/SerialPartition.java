@@ -61,7 +61,7 @@ final class SerialPartition implements AutoCloseable {
                 .setStartedMillis(NOW_MILLIS);
         var request = new Evaluator.Request(stamp.build(), operations);
         var result = evaluator.evaluate(List.of(request), NOW_MILLIS + entries, Long.MAX_VALUE, Integer.MAX_VALUE);
-        replica.apply(entries, 1, result.entry());
+        replica.apply(entries, 1, evaluator.decode(result.entry()));
         evaluator.applied();
         if (entries % SWEEP_EVERY_ENTRIES == 1) {
             replica.nextExpiryMillis();

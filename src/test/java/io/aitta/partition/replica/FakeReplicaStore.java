@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
@@ -111,7 +112,7 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
-    public void apply(long index, long term, byte[] entry) {
+    public void apply(long index, long term, DecodedEntry entry) {
         throw new UnsupportedOperationException();
     }
 

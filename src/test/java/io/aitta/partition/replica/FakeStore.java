@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowReader;
@@ -80,7 +81,7 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public void apply(long index, long term, byte[] entry) {
+    public void apply(long index, long term, DecodedEntry entry) {
         throw new UnsupportedOperationException("apply");
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import io.aitta.kv.OwnEntries;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.HeapShare;
@@ -283,6 +284,7 @@ final class LanePrimary {
 
     private void commit(boolean responds) {
         var entry = uncommitted.remove();
+        OwnEntries.checkEqualsDecoded(evaluator, entry.data);
         var effects = store.apply(entry.data);
         evaluator.applied();
         var waitedBefore = new ArrayList<>(registered.values());

@@ -52,6 +52,15 @@ public final class RowBatch implements RowLayout.Writer {
         return rows.size();
     }
 
+    /** The size of those rows with their keys. */
+    public long bytes() {
+        long bytes = 0;
+        for (var row : rows.entrySet()) {
+            bytes += row.getKey().length + row.getValue().length;
+        }
+        return bytes;
+    }
+
     @Override
     public void put(byte[] key, byte[] row) {
         set(rows, key, row);

@@ -98,8 +98,8 @@ class CachedRows {
     /** Applies an entry's rows with the next apply state. If it fails, neither has changed. */
     final void write(RowBatch entry, ApplyStateRecord next) throws RocksDBException {
         checkFollows(next);
-        long bytes = DirtyRows.bytesOf(entry);
-        if (!entry.deletedRanges().isEmpty() || !cache.admits(bytes)) {
+        long maxBytes = DirtyRows.maxBytesOf(entry);
+        if (!entry.deletedRanges().isEmpty() || !cache.admits(maxBytes)) {
             writeThrough(CloseGuard.withoutResult(() -> {
                 try (var batch = new WriteBatch()) {
                     Rows.add(entry, next.getDataId(), batch);
@@ -109,9 +109,11 @@ class CachedRows {
             return;
         }
         Invariant.check(state.epoch != BYPASS, "an entry is cached during a write-through");
-        cache.reserve(bytes);
+        cache.reserve(maxBytes);
         synchronized (this) {
-            state = new State(state.active.plus(entry, bytes, next), state.frozen, state.generation, state.epoch);
+            var before = state.active;
+            state = new State(before.plus(entry, next), state.frozen, state.generation, state.epoch);
+            cache.release(before.bytes() + maxBytes - state.active.bytes());
         }
         cache.writeBackIfDue();
     }

@@ -6,7 +6,6 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowMerge;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.function.BiConsumer;
@@ -15,94 +14,70 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
-import scala.collection.immutable.TreeMap;
-import scala.math.Ordering$;
 
 /**
  * The rows of consecutive entries that RocksDB does not have yet, with the apply state after the last of these entries.
- * Immutable: the map is a persistent tree, so a reader that holds this object has a snapshot, and needs no lock.
+ * It shows {@link RowVersions} as of one sequence number, so a reader that holds this object has a snapshot.
  *
- * @param bytes an upper bound for the heap that the rows take. Overwritten rows count too, as in a memtable
+ * @param sequence the number of entries; later versions in {@code rows} are ignored
+ * @param bytes the heap that the rows take. Overwritten rows count too, as in a memtable
  */
-record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long bytes) {
-    /** The heap overhead of a row in bytes: a node of the tree, and the headers of two arrays. */
-    private static final int ROW_OVERHEAD = 80;
+record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, long bytes) {
+    /** What an entry counts without its rows, in bytes. Even then it has an apply state that must be written back. */
+    private static final int ENTRY_OVERHEAD = 80;
 
-    /**
-     * The tombstone of a row that was deleted while it was dirty. RocksDB may never have had the row, and then needs no
-     * tombstone for it. Compared by identity.
-     */
-    private static final byte[] SHORT_LIVED = new byte[0];
-
-    private static final TreeMap<byte[], byte[]> NO_ROWS =
-            new TreeMap<>(Ordering$.MODULE$.<byte[]>comparatorToOrdering(Arrays::compareUnsigned));
+    /** Nothing is ever added to it. */
+    private static final RowVersions NO_ROWS = new RowVersions();
 
     /** An empty set of dirty rows, for a replica whose current apply state is in RocksDB or is being written back. */
     static DirtyRows none(ApplyStateRecord applyState) {
-        return new DirtyRows(NO_ROWS, applyState, 0);
+        return new DirtyRows(NO_ROWS, 0, applyState, 0);
     }
 
-    /**
-     * How much an entry adds to {@link #bytes}. Always above 0, because even an entry without rows has an apply state
-     * that must be written back.
-     */
-    static long bytesOf(RowBatch entry) {
-        long bytes = ROW_OVERHEAD;
-        for (var row : entry.rows().entrySet()) {
-            bytes += ROW_OVERHEAD + row.getKey().length + row.getValue().length;
-        }
-        return bytes;
+    /** The most that an entry adds to {@link #bytes}. */
+    static long maxBytesOf(RowBatch entry) {
+        return ENTRY_OVERHEAD + RowVersions.maxBytesOf(entry);
     }
 
     boolean isEmpty() {
-        return bytes == 0;
+        return sequence == 0;
     }
 
     /**
-     * Returns a copy with the rows of one more log entry, and with the apply state after that entry.
+     * Returns the dirty rows after one more log entry, with the apply state after that entry. This object still shows
+     * the same rows afterwards, but no other entry can be added to it.
      *
      * @param entry must have no deleted ranges
      */
-    DirtyRows plus(RowBatch entry, long entryBytes, ApplyStateRecord next) {
-        var all = rows;
-        for (var row : entry.rows().entrySet()) {
-            boolean isShortLived = row.getValue() == RowBatch.TOMBSTONE && all.contains(row.getKey());
-            all = all.updated(row.getKey(), isShortLived ? SHORT_LIVED : row.getValue());
-        }
-        return new DirtyRows(all, next, bytes + entryBytes);
+    DirtyRows plus(RowBatch entry, ApplyStateRecord next) {
+        var all = isEmpty() ? new RowVersions() : rows;
+        long addedBytes = ENTRY_OVERHEAD + all.add(entry, sequence + 1);
+        return new DirtyRows(all, sequence + 1, next, bytes + addedBytes);
     }
 
     DirtyRows with(ApplyStateRecord next) {
-        return new DirtyRows(rows, next, bytes);
+        return new DirtyRows(rows, sequence, next, bytes);
     }
 
     /** The dirty row with this key; {@link RowBatch#TOMBSTONE} if it was deleted, and null if it is not dirty. */
     byte @Nullable [] get(byte[] key) {
-        var row = rows.get(key);
-        return row.isEmpty() ? null : visible(row.get());
-    }
-
-    private static byte[] visible(byte[] row) {
-        return row == SHORT_LIVED ? RowBatch.TOMBSTONE : row;
+        return isEmpty() ? null : rows.get(key, sequence);
     }
 
     /** The rows or tombstones in {@code [from, to)}. */
     private Iterator<Map.Entry<byte[], byte[]>> range(byte[] from, byte[] to, boolean reverse) {
-        var ascending = reverse ? null : rows.iteratorFrom(from);
+        var range = rows.range(from, to, reverse);
         return new AbstractIterator<>() {
-            private byte[] last = to;
-
             @Override
             protected Map.@Nullable Entry<byte[], byte[]> computeNext() {
-                // The tree has no descending iterator.
-                var row = ascending == null ? rows.maxBefore(last) : ascending.nextOption();
-                if (row.isEmpty()) {
-                    return endOfData();
+                while (range.hasNext()) {
+                    var row = range.next();
+                    byte[] content = row.contentAt(sequence);
+                    if (content != null) {
+                        return Map.entry(row.key, content);
+                    }
                 }
-                last = row.get()._1();
-                boolean isInRange =
-                        reverse ? Arrays.compareUnsigned(last, from) >= 0 : Arrays.compareUnsigned(last, to) < 0;
-                return isInRange ? Map.entry(last, visible(row.get()._2())) : endOfData();
+                return endOfData();
             }
         };
     }
@@ -118,8 +93,8 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
             boolean reverse,
             BiPredicate<byte[], byte[]> visitor,
             Predicate<BiPredicate<byte[], byte[]>> older) {
-        var dirty = range(from, to, reverse);
-        if (!dirty.hasNext()) {
+        var dirty = isEmpty() ? null : range(from, to, reverse);
+        if (dirty == null || !dirty.hasNext()) {
             return older.test(visitor);
         }
         var merge = new RowMerge(dirty, reverse, visitor);
@@ -128,22 +103,28 @@ record DirtyRows(TreeMap<byte[], byte[]> rows, ApplyStateRecord applyState, long
 
     /** Adds the rows to a batch in key order, in which RocksDB inserts them fastest. Called inside the guard. */
     void addTo(WriteBatch batch, Engine engine) throws RocksDBException {
-        for (var all = rows.iterator(); all.hasNext(); ) {
-            var row = all.next();
-            byte[] key = RowKeys.row(applyState.getDataId(), row._1());
-            if (visible(row._2()) != RowBatch.TOMBSTONE) {
-                batch.put(key, row._2());
-            } else if (row._2() != SHORT_LIVED || engine.mayHave(key)) {
+        for (var row : rows.allInOrder()) {
+            byte[] content = row.contentAt(sequence);
+            if (content == null) {
+                continue;
+            }
+            byte[] key = RowKeys.row(applyState.getDataId(), row.key);
+            if (content != RowBatch.TOMBSTONE) {
+                batch.put(key, content);
+            } else if (!row.isRewritten() || engine.mayHave(key)) {
+                // RocksDB may never have had a row that was deleted while it was dirty, and then needs no tombstone.
                 batch.delete(key);
             }
         }
     }
 
-    /** Passes each row, or its {@link RowBatch#TOMBSTONE}. */
+    /** Passes each row, or its {@link RowBatch#TOMBSTONE}, in any order. */
     void forEach(BiConsumer<byte[], byte[]> action) {
-        for (var all = rows.iterator(); all.hasNext(); ) {
-            var row = all.next();
-            action.accept(row._1(), visible(row._2()));
+        for (var row : rows.all()) {
+            byte[] content = row.contentAt(sequence);
+            if (content != null) {
+                action.accept(row.key, content);
+            }
         }
     }
 

@@ -62,6 +62,10 @@ class RowCache {
 
         @Override
         public int hashCode() {
+            return hashOf(replica, row);
+        }
+
+        static int hashOf(long replica, byte[] row) {
             // With the usual factor of 31, keys that differ in the bucket and in a few digits would often collide.
             long hash = replica;
             for (byte next : row) {

@@ -27,25 +27,34 @@ public final class KeyHash {
 
     /** The key's slot, 0 to {@link #SLOTS} minus 1. */
     public static int slotOf(byte[] key) {
-        int open = indexOf(key, '{', 0);
-        int close = open < 0 ? -1 : indexOf(key, '}', open + 1);
-        int crc = close > open + 1 ? crc16(key, open + 1, close) : crc16(key, 0, key.length);
+        return slotOf(key, 0, key.length);
+    }
+
+    private static int slotOf(byte[] bytes, int from, int to) {
+        int open = indexOf(bytes, '{', from, to);
+        int close = open < 0 ? -1 : indexOf(bytes, '}', open + 1, to);
+        int crc = close > open + 1 ? crc16(bytes, open + 1, close) : crc16(bytes, from, to);
         return crc % SLOTS;
     }
 
     public static int bucketOf(byte[] key) {
-        return slotOf(key) / SLOTS_PER_BUCKET;
+        return bucketOf(key, 0, key.length);
+    }
+
+    /** The bucket of the key that is in an array from {@code from} to {@code to} (exclusive). */
+    public static int bucketOf(byte[] bytes, int from, int to) {
+        return slotOf(bytes, from, to) / SLOTS_PER_BUCKET;
     }
 
     /** The key's hash tag, at least one byte; empty if it has none, so that the whole key is hashed. */
     public static Optional<byte[]> tagOf(byte[] key) {
-        int open = indexOf(key, '{', 0);
-        int close = open < 0 ? -1 : indexOf(key, '}', open + 1);
+        int open = indexOf(key, '{', 0, key.length);
+        int close = open < 0 ? -1 : indexOf(key, '}', open + 1, key.length);
         return close > open + 1 ? Optional.of(Arrays.copyOfRange(key, open + 1, close)) : Optional.empty();
     }
 
-    private static int indexOf(byte[] bytes, char wanted, int from) {
-        for (int i = from; i < bytes.length; i++) {
+    private static int indexOf(byte[] bytes, char wanted, int from, int to) {
+        for (int i = from; i < to; i++) {
             if (bytes[i] == wanted) {
                 return i;
             }

@@ -1,7 +1,7 @@
 package io.aitta.kv.rows;
 
+import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
-import java.nio.ByteBuffer;
 
 /** Numbers in the names and values of rows. */
 public final class BigEndian {
@@ -11,8 +11,16 @@ public final class BigEndian {
      * Encodes the lowest {@code bytes} bytes of a number, big-endian, so that encodings sort like the unsigned numbers.
      */
     public static ByteString encode(long number, int bytes) {
-        return ByteString.copyFrom(
-                ByteBuffer.allocate(Long.BYTES).putLong(number).array(), Long.BYTES - bytes, bytes);
+        byte[] encoded = new byte[bytes];
+        write(number, bytes, encoded, 0);
+        return UnsafeByteOperations.unsafeWrap(encoded);
+    }
+
+    /** Like {@link #encode}, into an array. */
+    public static void write(long number, int bytes, byte[] target, int offset) {
+        for (int i = 0; i < bytes; i++) {
+            target[offset + i] = (byte) (number >>> Byte.SIZE * (bytes - 1 - i));
+        }
     }
 
     /** The inverse of {@link #encode}. */

@@ -15,7 +15,11 @@ import org.jspecify.annotations.Nullable;
  */
 public record FieldKey(ByteString key, ByteString name) {
     private static final byte ESCAPED = (byte) 255;
-    private static final ByteString END_OF_KEY = ByteString.copyFrom(new byte[2]);
+
+    /** The number of zero bytes between the key and the name. */
+    static final int END_OF_KEY_BYTES = 2;
+
+    private static final ByteString END_OF_KEY = ByteString.copyFrom(new byte[END_OF_KEY_BYTES]);
 
     public ByteString row() {
         return prefixOf(key).concat(name);

@@ -78,10 +78,9 @@ public final class RowLayout {
         }
 
         public byte[] rowKey() {
-            byte[] bound = expiryBound(bucketFor(key), expiresAtMillis);
-            var bytes = ByteBuffer.allocate(bound.length + key.size()).put(bound);
-            key.copyTo(bytes);
-            return bytes.array();
+            byte[] rowKey = withKey(EXPIRY, Long.BYTES, key, 0);
+            BigEndian.write(expiresAtMillis, Long.BYTES, rowKey, PREFIX_BYTES);
+            return rowKey;
         }
     }
 
@@ -149,20 +148,15 @@ public final class RowLayout {
         if (dueMillis != 0) {
             rows.put(new ExpiryEntry(dueMillis, key).rowKey(), EMPTY_ROW);
         }
-        var stored = StoredValue.newBuilder()
-                .setValue(change.getValue())
-                .setVersion(change.getVersion())
-                .setExpiresAtMillis(change.getExpiresAtMillis())
-                .setType(change.getType())
-                .setFields(change.getFieldCount())
-                .setPackedRows(change.getPackedRows());
+        var value = change.getValue();
+        int type = change.getTypeValue();
         // The log entry has the whole string, because watchers get it. A large string is split into chunks here.
         if (change.getKind() == Change.Kind.SET && change.getFieldCount() > 0) {
             Chunks.split(change.getValue(), (name, chunk) -> writeField(key, name, chunk, rows));
-            stored.setType(ValueType.VALUE_TYPE_STRING)
-                    .setValue(Chunks.metadata(change.getValue().size()));
+            type = ValueType.VALUE_TYPE_STRING_VALUE;
+            value = Chunks.metadata(value.size());
         }
-        rows.put(value(key), stored.build().toByteArray());
+        rows.put(value(key), RowCodec.encodeValue(change, value, type));
     }
 
     private static void writeFields(Change change, Writer rows) {
@@ -185,7 +179,7 @@ public final class RowLayout {
     private static void writeField(ByteString key, ByteString name, ByteString value, Writer rows) {
         rows.put(
                 field(key, name),
-                StoredField.newBuilder().setValue(value).build().toByteArray());
+                RowCodec.encodeField(value));
     }
 
     static void write(SessionUpdate update, int bucket, Writer rows) {
@@ -226,7 +220,7 @@ public final class RowLayout {
     }
 
     public static byte[] value(ByteString key) {
-        return row(bucketFor(key), VALUE, key);
+        return withKey(VALUE, 0, key, 0);
     }
 
     public static byte[] valuesStart(int bucket, KeySpan span) {
@@ -238,7 +232,23 @@ public final class RowLayout {
     }
 
     public static byte[] field(ByteString key, ByteString name) {
-        return row(bucketFor(key), FIELD, new FieldKey(key, name).row());
+        if (FieldKey.boundOf(key).size() != key.size()) {
+            return row(bucketFor(key), FIELD, new FieldKey(key, name).row());
+        }
+        // The key needs no escaping, so the row key can be put together in place.
+        byte[] rowKey = withKey(FIELD, 0, key, FieldKey.END_OF_KEY_BYTES + name.size());
+        name.copyTo(rowKey, rowKey.length - name.size());
+        return rowKey;
+    }
+
+    /** A row key in the bucket of {@code key}, with this many zero bytes before and after that key. */
+    private static byte[] withKey(byte type, int bytesBefore, ByteString key, int bytesAfter) {
+        int keyAt = PREFIX_BYTES + bytesBefore;
+        byte[] rowKey = new byte[keyAt + key.size() + bytesAfter];
+        key.copyTo(rowKey, keyAt);
+        rowKey[0] = (byte) KeyHash.bucketOf(rowKey, keyAt, keyAt + key.size());
+        rowKey[1] = type;
+        return rowKey;
     }
 
     private static byte[] fieldsEnd(int bucket, KeySpan span) {

@@ -1,5 +1,6 @@
 package io.aitta.kv.stream;
 
+import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.BigEndian;
 
@@ -30,7 +31,10 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
 
     /** Encodes the id in {@value #BYTES} bytes, whose unsigned order is the order of the ids. */
     public ByteString encode() {
-        return BigEndian.encode(millis, Long.BYTES).concat(BigEndian.encode(sequence, Long.BYTES));
+        byte[] bytes = new byte[BYTES];
+        BigEndian.write(millis, Long.BYTES, bytes, 0);
+        BigEndian.write(sequence, Long.BYTES, bytes, Long.BYTES);
+        return UnsafeByteOperations.unsafeWrap(bytes);
     }
 
     /** The next higher id. Wraps around from {@link #MAX} to {@link #ZERO}. */

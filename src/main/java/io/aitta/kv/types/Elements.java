@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.kv.rows.RowCodec;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.rows.BigEndian;
@@ -15,7 +16,6 @@ import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.FieldRange;
 import io.aitta.proto.v1.HashField;
@@ -315,7 +315,7 @@ public final class Elements {
 
     /** Overwrites a row that is known to exist. */
     public void update(ByteString name, ByteString value) {
-        write(name, rowWith(value));
+        write(name, RowCodec.encodeField(value));
         if (packed != null) {
             var next = packed.with(packedName(name), value, PackedRows.maxBytes(type));
             if (next == null) {
@@ -469,7 +469,7 @@ public final class Elements {
         if (!isCleared) {
             var batch = new RowBatch();
             batch.deleteRange(prefix, afterPrefix(prefix));
-            requireNonNull(packed).forEach((name, value) -> batch.put(RowLayout.field(key, name), rowWith(value)));
+            requireNonNull(packed).forEach((name, value) -> batch.put(RowLayout.field(key, name), RowCodec.encodeField(value)));
             unpacked = batch;
             rows = writes.over(batch.over(keys.rows()));
         }
@@ -521,13 +521,7 @@ public final class Elements {
         return ByteString.copyFrom(rowKey, from, rowKey.length - from);
     }
 
-    private static byte[] rowWith(ByteString value) {
-        return StoredField.newBuilder().setValue(value).build().toByteArray();
-    }
-
     private ByteString valueIn(byte[] row) {
-        return row.length == 0
-                ? ByteString.EMPTY
-                : rows.parse(StoredField.parser(), row).getValue();
+        return RowCodec.decodeField(row, rows);
     }
 }

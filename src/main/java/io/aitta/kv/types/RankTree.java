@@ -1,12 +1,11 @@
 package io.aitta.kv.types;
 
+import com.google.protobuf.UnsafeByteOperations;
+import java.util.HashMap;
 import com.google.common.collect.Lists;
 import com.google.common.math.IntMath;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.CodedInputStream;
-import com.google.protobuf.CodedOutputStream;
 import io.aitta.kv.rows.BigEndian;
-import java.io.IOException;
 import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,13 +69,15 @@ final class RankTree {
         }
 
         ByteString encode() {
-            return nodes == 0
-                    ? ByteString.EMPTY
-                    : ByteString.copyFrom(List.of(
-                            BigEndian.encode(MARKER, 1),
-                            BigEndian.encode(nodes, NUMBER_BYTES),
-                            BigEndian.encode(rootId, NUMBER_BYTES),
-                            BigEndian.encode(lastId, NUMBER_BYTES)));
+            if (nodes == 0) {
+                return ByteString.EMPTY;
+            }
+            byte[] encoded = new byte[bytes()];
+            encoded[0] = MARKER;
+            BigEndian.write(nodes, NUMBER_BYTES, encoded, 1);
+            BigEndian.write(rootId, NUMBER_BYTES, encoded, 1 + NUMBER_BYTES);
+            BigEndian.write(lastId, NUMBER_BYTES, encoded, 1 + 2 * NUMBER_BYTES);
+            return UnsafeByteOperations.unsafeWrap(encoded);
         }
     }
 
@@ -100,17 +101,17 @@ final class RankTree {
          * For a large leaf that could not be split: how many insertions must pass before the next attempt. The delay
          * amortizes the cost of walking the leaf.
          */
-        private long splitDelay;
+        long splitDelay;
 
         /** The children of an inner node; null until {@link RankTree#children} has read them, and for a leaf. */
-        private @Nullable List<Node> children;
+        private @Nullable RankChildren children;
 
         /** The node's row as it was last read or written; null if neither has happened. */
         private @Nullable ByteString stored;
 
-        private boolean isChanged;
+        boolean isChanged;
 
-        private Node(ByteString low, long count, long id) {
+        Node(ByteString low, long count, long id) {
             this.low = low;
             this.count = count;
             this.id = id;
@@ -191,7 +192,7 @@ final class RankTree {
         while (!leaf.node().isLeaf()) {
             var children = children(leaf.node());
             int at = 0;
-            for (long end = leaf.before() + children.get(0).count; end <= rank; end += children.get(at).count) {
+            for (long end = leaf.before() + children.countOf(0); end <= rank; end += children.countOf(at)) {
                 at++;
             }
             leaf = child(leaf, at);
@@ -224,7 +225,7 @@ final class RankTree {
     private Place leafOf(ByteString name) {
         var leaf = rootPlace();
         while (!leaf.node().isLeaf()) {
-            leaf = child(leaf, childIndex(leaf.node(), name));
+            leaf = child(leaf, children(leaf.node()).childWith(name));
         }
         return leaf;
     }
@@ -237,7 +238,7 @@ final class RankTree {
         var children = children(parent.node());
         long before = parent.before();
         for (int i = 0; i < at; i++) {
-            before += children.get(i).count;
+            before += children.countOf(i);
         }
         return new Place(
                 children.get(at),
@@ -246,25 +247,11 @@ final class RankTree {
                 before);
     }
 
-    private int childIndex(Node parent, ByteString name) {
-        var children = children(parent);
-        int first = 0;
-        for (int last = children.size() - 1; first < last; ) {
-            int middle = (first + last + 1) / 2;
-            if (Elements.ORDER.compare(children.get(middle).low, name) <= 0) {
-                first = middle;
-            } else {
-                last = middle - 1;
-            }
-        }
-        return first;
-    }
-
     // ---- writing ------------------------------------------------------------------------------------------------
 
     /** @param change 1 for a name that is added to the index, -1 for one that is removed */
     void add(ByteString name, int change) {
-        for (var node = root; ; node = children(node).get(childIndex(node, name))) {
+        for (var node = root; ; node = children(node).get(children(node).childWith(name))) {
             node.count += change;
             node.isChanged = true;
             if (node.isLeaf()) {
@@ -325,14 +312,16 @@ final class RankTree {
                     : List.of(node);
         }
         var oldChildren = children(node);
-        var children = new ArrayList<Node>(oldChildren.size() + 1);
+        var replacements = new HashMap<Integer, List<Node>>();
         for (int i = 0; i < oldChildren.size(); i++) {
-            if (oldChildren.get(i).isChanged) {
-                children.addAll(reshape(child(place, i)));
-            } else {
-                children.add(oldChildren.get(i));
+            if (oldChildren.isChanged(i)) {
+                var reshaped = reshape(child(place, i));
+                if (reshaped.size() != 1 || reshaped.get(0) != oldChildren.get(i)) {
+                    replacements.put(i, reshaped);
+                }
             }
         }
+        var children = oldChildren.replacing(replacements);
         if (children.size() > shape.fanOut()) {
             delete(node);
             return parentsOf(children);
@@ -350,7 +339,7 @@ final class RankTree {
                     children.get(0).low,
                     children.stream().mapToLong(child -> child.count).sum(),
                     ++lastId);
-            parent.children = children;
+            parent.children = RankChildren.of(children);
             parent.isChanged = true;
             parents.add(parent);
         }
@@ -415,53 +404,24 @@ final class RankTree {
 
     // ---- rows ---------------------------------------------------------------------------------------------------
 
-    /**
-     * The children of an inner node, decoded from its row on first use. For each child, the row has the lower bound,
-     * the count, and either the id of an inner node or the negated split delay of a leaf.
-     */
-    List<Node> children(Node parent) {
+    /** The children of an inner node, which are read from its row on first use. */
+    RankChildren children(Node parent) {
         if (parent.children == null) {
             parent.stored = rows.get(name(parent)).orElseThrow();
-            parent.children = new ArrayList<>(shape.fanOut());
-            try {
-                for (var in = CodedInputStream.newInstance(parent.stored.toByteArray()); !in.isAtEnd(); ) {
-                    var low = in.readBytes();
-                    long count = in.readUInt64();
-                    long idOrDelay = in.readSInt64();
-                    var child = new Node(low, count, Math.max(0, idOrDelay));
-                    child.splitDelay = Math.max(0, -idOrDelay);
-                    parent.children.add(child);
-                }
-            } catch (IOException e) {
-                throw new IllegalStateException("a node of a sorted set's rank tree does not decode", e);
-            }
+            parent.children = RankChildren.decode(parent.stored, shape.fanOut());
         }
         return parent.children;
     }
 
-    private static ByteString encode(List<Node> children) {
-        int maxBytes = 0;
-        for (var child : children) {
-            maxBytes += CodedOutputStream.computeBytesSizeNoTag(child.low) + 2 * Long.BYTES;
-        }
-        byte[] row = new byte[maxBytes];
-        var out = CodedOutputStream.newInstance(row);
-        try {
-            for (var child : children) {
-                out.writeBytesNoTag(child.low);
-                out.writeUInt64NoTag(child.count);
-                out.writeSInt64NoTag(child.isLeaf() ? -child.splitDelay : child.id);
-            }
-        } catch (IOException impossible) {
-            throw new IllegalStateException(impossible);
-        }
-        return ByteString.copyFrom(row, 0, out.getTotalBytesWritten());
-    }
-
     private void write(Node node) {
         if (node.isChanged && !node.isLeaf()) {
-            children(node).forEach(this::write);
-            var row = encode(children(node));
+            var children = children(node);
+            for (int i = 0; i < children.size(); i++) {
+                if (children.isChanged(i)) {
+                    write(children.get(i));
+                }
+            }
+            var row = children.encode();
             if (node.stored == null) {
                 rows.insert(name(node), row);
                 nodes++;

@@ -55,6 +55,7 @@ public final class Limits {
     private static final long TICK_NANOS = 50_000_000;
     private static final int HOOK_RETURN = 2;
     private static final int HOOK_EVERYTHING = 15;
+    private static final int GC_COLLECT = 2;
     private static final int GC_COUNT = 3;
 
     private static final ScheduledExecutorService WATCHDOG = newWatchdog();
@@ -97,6 +98,9 @@ public final class Limits {
 
     /** The total bytes that the script may hold before it must claim more {@link SharedMemory}. */
     private long grantedBytes = STEP_BYTES;
+
+    /** What the state held after the last {@link #collectIfDue} that collected. */
+    private long liveBytes;
 
     private boolean isExpendable;
     private boolean hasClaim;
@@ -246,6 +250,18 @@ public final class Limits {
 
     long usedBytes() {
         return 1024L * (int) LuaApi.lua_gc.call(state, GC_COUNT) + scope.scratchBytes();
+    }
+
+    /**
+     * Collects the garbage of earlier scripts shortly before Lua would, which is when the state has doubled. While a
+     * script runs, Lua frees each object with a call of {@link #reallocate}, and such a call from C into Java costs ten
+     * times as much as the work itself. Only between scripts.
+     */
+    void collectIfDue() {
+        if (usedBytes() > liveBytes + liveBytes * 3 / 4) {
+            LuaApi.lua_gc.call(state, GC_COLLECT);
+            liveBytes = usedBytes();
+        }
     }
 
     void checkMemory() {

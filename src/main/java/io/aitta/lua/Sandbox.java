@@ -117,6 +117,7 @@ public final class Sandbox implements AutoCloseable {
             CLocale.restore(locale);
             main.resize(MESSAGE_HANDLER);
             if (isReusable()) {
+                limits.collectIfDue();
                 limits.releaseSharedMemory();
             }
             elapsedNanos = System.nanoTime() - started;

@@ -34,6 +34,9 @@ public final class LuaStack {
 
     private static final Type[] TYPES = Type.values();
 
+    /** The most entries for which a new table has space. Its memory is allocated before the limit is checked again. */
+    private static final int MAX_PRESIZE = 1_024;
+
     final long thread;
     final Limits limits;
     private final NativeScope scope;
@@ -179,9 +182,17 @@ public final class LuaStack {
 
     /** Pushes an empty table, and reserves the stack slots that are needed to fill it. */
     public int pushTable() {
+        return pushArray(0);
+    }
+
+    /**
+     * Like {@link #pushTable()}, with space for the positions from 1 to {@code size}, which saves growing the table step
+     * by step.
+     */
+    public int pushArray(long size) {
         limits.checkMemory();
         reserve(8);
-        LuaApi.lua_createtable.call(thread);
+        LuaApi.lua_createtable.call(thread, Math.min(size, MAX_PRESIZE));
         return 1;
     }
 

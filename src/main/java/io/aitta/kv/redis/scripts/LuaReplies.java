@@ -1,5 +1,6 @@
 package io.aitta.kv.redis.scripts;
 
+import io.aitta.kv.types.Scores;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
@@ -47,7 +48,7 @@ final class LuaReplies {
     }
 
     static ByteString format(double number) {
-        return Replies.number(number).getText();
+        return ByteString.copyFromUtf8(Scores.format(number));
     }
 
     static RedisReply error(String text) {
@@ -95,12 +96,22 @@ final class LuaReplies {
     }
 
     private int pushArray(LuaStack stack, List<RedisReply> elements) {
-        stack.pushTable();
+        // In RESP3 an element may be nil, and the length of a table with holes depends on how the table has grown.
+        stack.pushArray(isResp3 ? 0 : elements.size());
         for (int i = 0; i < elements.size(); i++) {
             push(stack, elements.get(i));
             stack.set(i + 1);
         }
         return 1;
+    }
+
+    /** Pushes an array of strings. */
+    static void pushStrings(LuaStack stack, List<ByteString> strings) {
+        stack.pushArray(strings.size());
+        for (int i = 0; i < strings.size(); i++) {
+            stack.push(strings.get(i).toByteArray());
+            stack.set(i + 1);
+        }
     }
 
     private int pushKeyed(LuaStack stack, RedisReply reply) {

@@ -155,9 +155,9 @@ final class ScriptEngine {
         if (error.isPresent()) {
             return LuaReplies.error(error.get());
         }
-        replies.push(stack, Replies.bulks(call().declaredKeys()));
+        LuaReplies.pushStrings(stack, call().declaredKeys());
         sandbox.setGlobal("KEYS");
-        replies.push(stack, Replies.bulks(call().arguments()));
+        LuaReplies.pushStrings(stack, call().arguments());
         sandbox.setGlobal("ARGV");
         if (sandbox.call()) {
             return replies.pop(stack);
@@ -208,7 +208,7 @@ final class ScriptEngine {
         for (int i = 1; i <= count; i++) {
             var argument =
                     switch (stack.type(i)) {
-                        case STRING -> UnsafeByteOperations.unsafeWrap(stack.bytes(i));
+                        case STRING -> UnsafeByteOperations.unsafeWrap(i > 1 ? stack.bytes(i) : lowerCase(stack.bytes(i)));
                         case NUMBER -> LuaReplies.format(stack.number(i));
                         default ->
                             throw new RedisException("ERR Lua redis lib command arguments must be strings or integers");
@@ -220,10 +220,17 @@ final class ScriptEngine {
             if (argument.size() > SizeLimits.FIELDS_READ) {
                 keys().hold(argument.size());
             }
-            command.addArguments(
-                    i > 1 ? argument : ByteString.copyFromUtf8(Ascii.toLowerCase(argument.toStringUtf8())));
+            command.addArguments(argument);
         }
         return command.build();
+    }
+
+    /** Changes the ASCII letters in place. */
+    private static byte[] lowerCase(byte[] name) {
+        for (int i = 0; i < name.length; i++) {
+            name[i] = (byte) Ascii.toLowerCase((char) name[i]);
+        }
+        return name;
     }
 
     private int checkPermission(LuaStack stack) {

@@ -154,8 +154,8 @@ public final class DataCommands {
 
     /** Whether all commands of a request exist, and the request is either a transaction or has exactly one command. */
     public static boolean isComplete(RedisRequest request) {
-        for (var command : request.getCommandsList()) {
-            if (find(command) == null) {
+        for (int i = 0; i < request.getCommandsCount(); i++) {
+            if (find(request.getCommands(i)) == null) {
                 return false;
             }
         }
@@ -187,18 +187,22 @@ public final class DataCommands {
 
     private static RedisReply runCommands(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer)
             throws Rejected {
-        if (mayReadTime(request)) {
-            keys.tick();
-        }
         int maxBytes = KeySpace.maxBytes(request.getTable());
         if (!request.getTransaction()) {
             var command = request.getCommands(0);
-            var reply = definitionOf(command).run(command, request.getTable(), keys, packer);
+            var definition = definitionOf(command);
+            if (mayReadTime(definition)) {
+                keys.tick();
+            }
+            var reply = definition.run(command, request.getTable(), keys, packer);
             // Without a packer, the command runs on the primary, and its reply must fit into a log entry.
             if (packer == null && Replies.heapBytes(reply) > maxBytes) {
                 throw Rejected.replyTooLarge(maxBytes);
             }
             return reply;
+        }
+        if (request.getCommandsList().stream().anyMatch(command -> mayReadTime(definitionOf(command)))) {
+            keys.tick();
         }
         for (var watched : request.getWatchedList()) {
             if (keys.mayHaveChanged(watched)) {
@@ -218,12 +222,7 @@ public final class DataCommands {
         return replies.build();
     }
 
-    private static boolean mayReadTime(RedisRequest request) {
-        for (var command : request.getCommandsList()) {
-            if (READING_TIME.contains(definitionOf(command).name())) {
-                return true;
-            }
-        }
-        return false;
+    private static boolean mayReadTime(DataCommand command) {
+        return READING_TIME.contains(command.name());
     }
 }

@@ -32,6 +32,9 @@ final class OperationRunner {
     private final boolean rejectsGrowth;
     private final List<RuntimeException> bugs = new ArrayList<>(0);
 
+    /** Builds the outcome of each operation in turn, because this builder is several times as large as an outcome. */
+    private final Outcome.Builder outcomes = Outcome.newBuilder();
+
     /**
      * @param position the entry's {@link LogTail#position}
      * @param rejectsGrowth whether a disk is nearly full
@@ -113,7 +116,7 @@ final class OperationRunner {
             // very operation, whose outcome is not in the write session until the first key is released.
             throw new KeyLocked();
         }
-        var outcome = Outcome.newBuilder();
+        var outcome = outcomes.clear();
         OperationType.of(operation).action().run(operation, keys, outcome);
         if (operation.hasWait() && !keys.writes().ownChanges().isEmpty()) {
             // The last change is that of the source key. If the pop has deleted the key, the change has the

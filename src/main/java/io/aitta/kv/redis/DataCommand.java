@@ -226,7 +226,10 @@ public final class DataCommand {
         }
         var action = definition.prepare(call);
         blocking(call);
-        keys.positions(call).forEach(call::checkKey);
+        var positions = keys.positions(call);
+        for (int i = 0; i < positions.size(); i++) {
+            call.checkKey(positions.get(i));
+        }
         return action;
     }
 }

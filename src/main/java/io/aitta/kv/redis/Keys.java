@@ -25,6 +25,8 @@ public record Keys(int first, int last, int step, @Nullable Function<Arguments, 
     /** For a command that names no key and affects the whole table, such as FLUSHDB. */
     public static final Keys TABLE = new Keys(0, 0, 1);
 
+    private static final List<Integer> FIRST_ARGUMENT = List.of(1);
+
     public Keys(int first, int last, int step) {
         this(first, last, step, null);
     }
@@ -62,6 +64,9 @@ public record Keys(int first, int last, int step, @Nullable Function<Arguments, 
 
     /** The positions of the keys in a call; may be empty. Does not throw for invalid arguments. */
     public List<Integer> positions(Arguments call) {
+        if (equals(ONE) && call.size() > 1) {
+            return FIRST_ARGUMENT;
+        }
         var positions = new ArrayList<Integer>(1);
         int end = last < 0 ? call.size() + last : Math.min(last, call.size() - 1);
         for (int i = first; i > 0 && i <= end; i += step) {

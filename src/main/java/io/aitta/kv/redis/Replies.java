@@ -1,5 +1,6 @@
 package io.aitta.kv.redis;
 
+import java.util.stream.LongStream;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.types.Scores;
 import io.aitta.proto.v1.ErrorReason;
@@ -18,6 +19,10 @@ public final class Replies {
 
     /** The approximate heap size of a reply's element, in bytes, in addition to its content. */
     public static final int ELEMENT_BYTES = 112;
+
+    /** Most writes reply with a small count. */
+    private static final List<RedisReply> SMALL_INTEGERS =
+            LongStream.range(0, 16).mapToObj(Replies::newInteger).toList();
 
     private Replies() {}
 
@@ -74,6 +79,10 @@ public final class Replies {
     }
 
     public static RedisReply integer(long number) {
+        return number >= 0 && number < SMALL_INTEGERS.size() ? SMALL_INTEGERS.get((int) number) : newInteger(number);
+    }
+
+    private static RedisReply newInteger(long number) {
         return of(Kind.INTEGER).setInteger(number).build();
     }
 

@@ -26,10 +26,14 @@ public final class RowBatch implements RowLayout.Writer {
 
     private static final Comparator<byte[]> ORDER = Arrays::compareUnsigned;
 
+    private static final NavigableMap<byte[], byte[]> NO_RANGES =
+            Collections.unmodifiableNavigableMap(new TreeMap<>(ORDER));
+
     private record Undo(Map<byte[], byte[]> map, byte[] key, byte @Nullable [] previous) {}
 
     private final TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
-    private final TreeMap<byte[], byte[]> deletedRanges = new TreeMap<>(ORDER);
+    /** Most batches delete no range, so this is {@link #NO_RANGES} until one is deleted. */
+    private NavigableMap<byte[], byte[]> deletedRanges = NO_RANGES;
 
     /** The undo log of the writes since the savepoint; null if no savepoint has been set. */
     private @Nullable List<Undo> undo;
@@ -39,7 +43,7 @@ public final class RowBatch implements RowLayout.Writer {
      * (exclusive). The caller must apply these deletions before it writes the {@link #rows()}.
      */
     public NavigableMap<byte[], byte[]> deletedRanges() {
-        return Collections.unmodifiableNavigableMap(deletedRanges);
+        return deletedRanges == NO_RANGES ? NO_RANGES : Collections.unmodifiableNavigableMap(deletedRanges);
     }
 
     /** The new rows, or {@link #TOMBSTONE}, in key order. */
@@ -73,7 +77,14 @@ public final class RowBatch implements RowLayout.Writer {
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
-        List.copyOf(rows.subMap(from, to).keySet()).forEach(key -> set(rows, key, null));
+        if (!rows.isEmpty()) {
+            List.copyOf(rows.subMap(from, to).keySet()).forEach(key -> set(rows, key, null));
+        }
+        if (deletedRanges == NO_RANGES) {
+            deletedRanges = new TreeMap<>(ORDER);
+            set(deletedRanges, from, to);
+            return;
+        }
         var before = deletedRanges.floorEntry(from);
         byte[] start = before != null && ORDER.compare(before.getValue(), from) >= 0 ? before.getKey() : from;
         byte[] end = to;
@@ -94,7 +105,11 @@ public final class RowBatch implements RowLayout.Writer {
 
     /** Sets the point to which {@link #rollBack} returns. */
     public void savepoint() {
-        undo = new ArrayList<>(2);
+        if (undo == null) {
+            undo = new ArrayList<>();
+        } else {
+            undo.clear();
+        }
     }
 
     public void rollBack() {
@@ -145,6 +160,9 @@ public final class RowBatch implements RowLayout.Writer {
      * over deleted rows, however many there are.
      */
     private List<Map.Entry<byte[], byte[]>> undeleted(byte[] from, byte[] to) {
+        if (deletedRanges.isEmpty()) {
+            return ORDER.compare(from, to) < 0 ? List.of(Map.entry(from, to)) : List.of();
+        }
         var ranges = new ArrayList<Map.Entry<byte[], byte[]>>(1);
         var before = deletedRanges.floorEntry(from);
         byte[] next = before == null ? from : later(from, before.getValue());

@@ -429,13 +429,14 @@ public final class Elements {
         }
         if (isCleared) {
             keys.delete(key, KeyspaceEvent.SILENT);
-        } else {
+        } else if (!writes.deletedRanges().isEmpty()) {
             writes.deletedRanges()
                     .forEach((from, to) -> change.addDeletedRanges(
                             FieldRange.newBuilder().setFrom(storedName(from)).setTo(storedName(to))));
         }
+        var field = HashField.newBuilder();
         writes.rows().forEach((rowKey, row) -> {
-            var field = HashField.newBuilder().setName(storedName(rowKey));
+            field.clear().setName(storedName(rowKey));
             change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
         });
         if (packed != null && !mayStayPacked()) {

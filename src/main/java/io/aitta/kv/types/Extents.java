@@ -2,10 +2,11 @@ package io.aitta.kv.types;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.protobuf.UnsafeByteOperations;
+import org.jspecify.annotations.Nullable;
 import com.google.common.collect.Comparators;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -44,7 +45,8 @@ final class Extents {
     /** Disjoint and in order. */
     private final List<Extent> extents = new ArrayList<>();
 
-    private final Set<ByteString> removed = new HashSet<>();
+    /** The bounds of the names that this command has removed; null if there are none. */
+    private @Nullable Set<ByteString> removed;
 
     /**
      * @param encoded the result of an earlier {@link #shrink}; empty for a new index
@@ -54,10 +56,17 @@ final class Extents {
     Extents(Elements rows, ByteString encoded, ToDoubleBiFunction<ByteString, ByteString> distance) {
         this.rows = rows;
         this.distance = distance;
-        for (var stored = encoded.asReadOnlyByteBuffer(); stored.hasRemaining(); ) {
-            extents.add(
-                    new Extent(ByteString.copyFrom(stored, stored.get()), ByteString.copyFrom(stored, stored.get())));
+        for (int at = 0; at < encoded.size(); ) {
+            var low = boundAt(encoded, at);
+            var high = boundAt(encoded, at + 1 + low.size());
+            extents.add(new Extent(low, high));
+            at += 2 + low.size() + high.size();
         }
+    }
+
+    /** A bound is stored with its length in one byte. */
+    private static ByteString boundAt(ByteString encoded, int at) {
+        return encoded.substring(at + 1, at + 1 + encoded.byteAt(at));
     }
 
     /** As {@link Elements#visit}. */
@@ -102,12 +111,19 @@ final class Extents {
 
     void remove(ByteString name) {
         rows.remove(name);
+        noteRemoval(name);
+    }
+
+    private void noteRemoval(ByteString name) {
+        if (removed == null) {
+            removed = new HashSet<>();
+        }
         removed.add(bound(name));
     }
 
     void removeConsecutive(List<ByteString> names) {
         rows.deleteRange(names.get(0), Elements.after(names.get(names.size() - 1)), names.size());
-        names.forEach(name -> removed.add(bound(name)));
+        names.forEach(this::noteRemoval);
     }
 
     /**
@@ -122,13 +138,22 @@ final class Extents {
                     .ifPresent(low ->
                             extents.add(new Extent(low, edge(extent, true).orElse(low))));
         }
-        var stored = ByteBuffer.allocate(2 * extents.size() * (1 + BOUND_BYTES));
+        int bytes = 0;
         for (var extent : extents) {
-            for (var bound : List.of(extent.low(), extent.high())) {
-                bound.copyTo(stored.put((byte) bound.size()));
-            }
+            bytes += 2 + extent.low().size() + extent.high().size();
         }
-        return ByteString.copyFrom(stored.flip());
+        byte[] encoded = new byte[bytes];
+        int at = 0;
+        for (var extent : extents) {
+            at = writeBound(extent.high(), encoded, writeBound(extent.low(), encoded, at));
+        }
+        return UnsafeByteOperations.unsafeWrap(encoded);
+    }
+
+    private static int writeBound(ByteString bound, byte[] encoded, int at) {
+        encoded[at] = (byte) bound.size();
+        bound.copyTo(encoded, at + 1);
+        return at + 1 + bound.size();
     }
 
     /**
@@ -147,7 +172,7 @@ final class Extents {
     /** The low or high bound of an extent after this command's removals; empty if the extent has no rows left. */
     private Optional<ByteString> edge(Extent extent, boolean isHigh) {
         var bound = isHigh ? extent.high() : extent.low();
-        return removed.contains(bound)
+        return removed != null && removed.contains(bound)
                 ? rows.firstName(extent.low(), extent.end(), isHigh).map(Extents::bound)
                 : Optional.of(bound);
     }

@@ -13,7 +13,6 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.function.LongConsumer;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -193,7 +192,10 @@ public final class Invocation extends Arguments {
     }
 
     public List<ByteString> newValuesFrom(int position) {
-        return IntStream.range(position, size()).mapToObj(this::newValue).toList();
+        for (int i = position; i < size(); i++) {
+            newValue(i);
+        }
+        return from(position);
     }
 
     /**

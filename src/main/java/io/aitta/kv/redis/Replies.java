@@ -1,6 +1,10 @@
 package io.aitta.kv.redis;
 
 import java.util.stream.LongStream;
+import static com.google.protobuf.CodedOutputStream.computeBytesSize;
+import static com.google.protobuf.CodedOutputStream.computeEnumSize;
+import static com.google.protobuf.CodedOutputStream.computeUInt32Size;
+
 import com.google.protobuf.ByteString;
 import io.aitta.kv.types.Scores;
 import io.aitta.proto.v1.ErrorReason;
@@ -137,6 +141,17 @@ public final class Replies {
             array.addElements(bulk(element));
         }
         return array.build();
+    }
+
+    /** The serialized size of {@link #bulks}, without building that reply. */
+    public static long serializedSizeOfBulks(List<ByteString> elements) {
+        long bytes = computeEnumSize(RedisReply.KIND_FIELD_NUMBER, Kind.ARRAY_VALUE);
+        for (var element : elements) {
+            int bulk = computeEnumSize(RedisReply.KIND_FIELD_NUMBER, Kind.BULK_VALUE)
+                    + (element.isEmpty() ? 0 : computeBytesSize(RedisReply.TEXT_FIELD_NUMBER, element));
+            bytes += computeUInt32Size(RedisReply.ELEMENTS_FIELD_NUMBER, bulk) + bulk;
+        }
+        return bytes;
     }
 
     public static RedisReply.Builder set() {

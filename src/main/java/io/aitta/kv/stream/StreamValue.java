@@ -156,7 +156,7 @@ public final class StreamValue {
      */
     public long trim(long count, StreamId max, boolean isApproximate) {
         long size = entries.size();
-        long wanted = count >= size ? size : isApproximate ? count - count % TRIM_UNIT : count;
+        long wanted = mostToTrim(count, size, isApproximate);
         if (wanted <= 0 || entries.first().isAfter(max)) {
             return 0;
         }
@@ -166,6 +166,11 @@ public final class StreamValue {
             removeOldest(wanted, max, isApproximate);
         }
         return size - entries.size();
+    }
+
+    /** How many entries {@link #trim(long, StreamId, boolean)} removes at most from a stream of this size. */
+    public static long mostToTrim(long count, long size, boolean isApproximate) {
+        return count >= size ? size : isApproximate ? count - count % TRIM_UNIT : count;
     }
 
     /**

@@ -3,6 +3,8 @@ package io.aitta.kv.rows;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.stream.Stream;
+import io.aitta.kv.redis.Replies;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.MemoryState;
@@ -54,6 +56,15 @@ class RowCodecTest {
             byte[] field = StoredField.newBuilder().setValue(row.getValue()).build().toByteArray();
             assertThat(RowCodec.encodeField(row.getValue())).isEqualTo(field).isNotSameAs(RowBatch.TOMBSTONE);
             assertThat(RowCodec.decodeField(field, source).equals(row.getValue())).isTrue();
+        }
+    }
+
+    @Test
+    void theSizeOfAStreamEntryIsThatOfItsReply() {
+        for (int i = 0; i < 100; i++) {
+            var fields = Stream.generate(this::anyBytes).limit(i % 4).toList();
+            assertThat(Replies.serializedSizeOfBulks(fields))
+                    .isEqualTo(Replies.bulks(fields).getSerializedSize());
         }
     }
 

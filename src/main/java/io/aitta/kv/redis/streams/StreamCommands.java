@@ -69,7 +69,7 @@ public final class StreamCommands {
         }
         require(!hasSequence || !StreamId.ZERO.equals(given), "The ID specified in XADD must be greater than 0-0");
         var fields = call.newValuesFrom(at + 1);
-        if (Replies.bulks(fields).getSerializedSize() > call.maxEntryBytes()) {
+        if (Replies.serializedSizeOfBulks(fields) > call.maxEntryBytes()) {
             throw RedisException.tooLarge("stream entry", call.maxEntryBytes());
         }
         return keys -> {
@@ -87,8 +87,11 @@ public final class StreamCommands {
             var id = nextId(stream.lastId(), given, hasSequence, keys.clockMillis());
             stream.add(id, fields);
             name.ifPresent(known -> stream.idempotentIds().add(options.producer(), known, id, keys.clockMillis()));
+            boolean mayTrim = options.mayTrim(stream.entries().size());
             stream.save(KeyspaceEvent.XADD);
-            options.trim(call, keys);
+            if (mayTrim) {
+                options.trim(call, keys);
+            }
             return Streams.reply(id);
         };
     }
@@ -218,16 +221,22 @@ public final class StreamCommands {
             }
         }
 
+        /** False if {@link #trim} would remove nothing from a stream of this size, so it need not open the stream again. */
+        boolean mayTrim(long size) {
+            return trims && StreamValue.mostToTrim(size - maxLength, size, isApproximate && keepsReferences()) > 0;
+        }
+
+        private boolean keepsReferences() {
+            return references == null || references == References.KEEPREF;
+        }
+
         long trim(Invocation call, KeySpace keys) throws Rejected {
-            if (!trims) {
-                return 0;
-            }
             var stream = Streams.open(call, keys, 1);
             long most = !isApproximate || limit == 0 ? Long.MAX_VALUE : limit < 0 ? DEFAULT_LIMIT : limit;
             long count = Math.min(most, stream.entries().size() - maxLength);
-            long removed = references == null || references == References.KEEPREF
+            long removed = keepsReferences()
                     ? stream.trim(count, lastRemovable, isApproximate)
-                    : stream.trim(count, lastRemovable, references);
+                    : stream.trim(count, lastRemovable, requireNonNull(references));
             if (removed > 0) {
                 stream.save(KeyspaceEvent.XTRIM);
             }

@@ -1,10 +1,10 @@
 package io.aitta.kv;
 
-import io.aitta.kv.rows.EffectsCodec;
-import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.Parser;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.DecodedEntry;
+import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
@@ -298,7 +298,8 @@ final class EntryBuilder {
     /** Serializes the entry after {@link #build}, and returns what the primary keeps until the store has applied it. */
     PendingEntries.Entry toPending() {
         var decoded = new DecodedEntry(EffectsCodec.withRecordVersion(effects), rows.batch());
-        long heapBytes = rows.rowBytes() + bytes() + (long) CHANGE_OVERHEAD * changes().size();
+        long heapBytes =
+                rows.rowBytes() + bytes() + (long) CHANGE_OVERHEAD * changes().size();
         return new PendingEntries.Entry(decoded.effects().toByteArray(), decoded, heapBytes, claim);
     }
 

@@ -1,10 +1,10 @@
 package io.aitta.kv;
 
-import io.aitta.kv.rows.DecodedEntry;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;

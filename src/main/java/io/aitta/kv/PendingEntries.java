@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
-import io.aitta.kv.rows.DecodedEntry;
 import com.google.common.collect.Iterables;
 import io.aitta.common.HeapPool;
 import io.aitta.common.Invariant;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.SessionUpdate;

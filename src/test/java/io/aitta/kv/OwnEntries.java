@@ -15,7 +15,9 @@ public final class OwnEntries {
     /** @param entry the oldest pending entry of the evaluator */
     public static void checkEqualsDecoded(Evaluator primary, byte[] entry) {
         var own = primary.decode(entry);
-        assertThat(primary.decode(entry)).as("the entry that the primary has kept").isSameAs(own);
+        assertThat(primary.decode(entry))
+                .as("the entry that the primary has kept")
+                .isSameAs(own);
         var decoded = DecodedEntry.decode(entry);
         assertThat(own.effects()).isEqualTo(decoded.effects());
         assertThat(contentOf(own.changedRows().rows()))

@@ -1,6 +1,5 @@
 package io.aitta.kv.redis;
 
-import java.util.stream.LongStream;
 import static com.google.protobuf.CodedOutputStream.computeBytesSize;
 import static com.google.protobuf.CodedOutputStream.computeEnumSize;
 import static com.google.protobuf.CodedOutputStream.computeUInt32Size;
@@ -12,6 +11,7 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.RedisReply.Kind;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.LongStream;
 
 /**
  * Builds command replies. They are protocol-independent; the Redis server encodes them in the client's RESP version.

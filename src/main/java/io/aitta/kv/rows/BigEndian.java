@@ -1,7 +1,7 @@
 package io.aitta.kv.rows;
 
-import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 
 /** Numbers in the names and values of rows. */
 public final class BigEndian {

@@ -8,8 +8,6 @@ import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.SessionUpdate;
-import io.aitta.proto.record.v1.StoredField;
-import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.nio.ByteBuffer;
@@ -177,9 +175,7 @@ public final class RowLayout {
     }
 
     private static void writeField(ByteString key, ByteString name, ByteString value, Writer rows) {
-        rows.put(
-                field(key, name),
-                RowCodec.encodeField(value));
+        rows.put(field(key, name), RowCodec.encodeField(value));
     }
 
     static void write(SessionUpdate update, int bucket, Writer rows) {

@@ -1,7 +1,7 @@
 package io.aitta.kv.stream;
 
-import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.BigEndian;
 
 /** The id of a stream entry: two unsigned numbers. */

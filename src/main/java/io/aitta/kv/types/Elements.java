@@ -2,12 +2,12 @@ package io.aitta.kv.types;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.kv.rows.RowCodec;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowBatch;
+import io.aitta.kv.rows.RowCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.ValueTypes;
@@ -470,7 +470,8 @@ public final class Elements {
         if (!isCleared) {
             var batch = new RowBatch();
             batch.deleteRange(prefix, afterPrefix(prefix));
-            requireNonNull(packed).forEach((name, value) -> batch.put(RowLayout.field(key, name), RowCodec.encodeField(value)));
+            requireNonNull(packed)
+                    .forEach((name, value) -> batch.put(RowLayout.field(key, name), RowCodec.encodeField(value)));
             unpacked = batch;
             rows = writes.over(batch.over(keys.rows()));
         }

@@ -1,13 +1,13 @@
 package io.aitta.kv.types;
 
-import com.google.protobuf.UnsafeByteOperations;
-import java.util.HashMap;
 import com.google.common.collect.Lists;
 import com.google.common.math.IntMath;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.BigEndian;
 import java.math.RoundingMode;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;

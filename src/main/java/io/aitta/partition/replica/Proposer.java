@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -11,6 +10,7 @@ import io.aitta.kv.LockWaits;
 import io.aitta.kv.Operations;
 import io.aitta.kv.SessionTable;
 import io.aitta.kv.WriteDelay;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.metrics.WriteStages;

@@ -1,8 +1,8 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;

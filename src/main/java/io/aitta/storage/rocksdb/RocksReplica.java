@@ -1,10 +1,10 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.ApplyStates;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;

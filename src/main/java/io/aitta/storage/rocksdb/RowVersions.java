@@ -1,19 +1,19 @@
 package io.aitta.storage.rocksdb;
 
-import java.util.stream.Stream;
-import java.util.List;
 import com.google.common.collect.Iterators;
+import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
-import io.aitta.common.Invariant;
 import java.util.Arrays;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,8 +41,7 @@ final class RowVersions {
     private static final int VISITS_TO_SORT_ALL = 32;
 
     /** @param older the version with the next lower sequence number; null if there is none */
-    private record Version(
-            int sequence, byte[] content, @Nullable Version older) {}
+    private record Version(int sequence, byte[] content, @Nullable Version older) {}
 
     /** A row with its versions, and also its key in the hash table. It is comparable for the reason of {@link RowCache.Key}. */
     static final class Row implements Comparable<Row> {
@@ -165,7 +164,8 @@ final class RowVersions {
             var row = rows.next();
             if ((row.hash + search) % VISITS_TO_SORT_ALL == 0
                     || Arrays.compareUnsigned(row.key, from) >= 0 && Arrays.compareUnsigned(row.key, to) < 0) {
-                // In this order, a concurrent visit that no longer finds the row in the queue finds it in the skip list.
+                // In this order, a concurrent visit that no longer finds the row in the queue finds it in the skip
+                // list.
                 sorted.putIfAbsent(row.key, row);
                 rows.remove();
             }

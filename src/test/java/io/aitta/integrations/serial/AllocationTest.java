@@ -20,7 +20,7 @@ class AllocationTest {
     private static final int BATCHES = 50;
 
     @ParameterizedTest(name = "{0}")
-    @CsvSource({"SET, 5300", "HSET, 9600", "ZADD, 28000", "XADD, 15300", "SESSION, 20000"})
+    @CsvSource({"SET, 3300", "HSET, 4900", "ZADD, 12800", "XADD, 8100", "SESSION, 11800"})
     void aRequestAllocatesNoMoreThanItDid(Workload workload, long maxBytes, @TempDir Path directory) {
         var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         try (var partition = new SerialPartition(directory)) {

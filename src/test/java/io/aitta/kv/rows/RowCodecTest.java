@@ -3,16 +3,16 @@ package io.aitta.kv.rows;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.stream.Stream;
-import io.aitta.kv.redis.Replies;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.MemoryState;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.HexFormat;
 import java.util.Random;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -53,9 +53,11 @@ class RowCodecTest {
             assertThat(RowCodec.encodeValue(change, row.getValue(), row.getTypeValue()))
                     .isEqualTo(row.toByteArray());
 
-            byte[] field = StoredField.newBuilder().setValue(row.getValue()).build().toByteArray();
+            byte[] field =
+                    StoredField.newBuilder().setValue(row.getValue()).build().toByteArray();
             assertThat(RowCodec.encodeField(row.getValue())).isEqualTo(field).isNotSameAs(RowBatch.TOMBSTONE);
-            assertThat(RowCodec.decodeField(field, source).equals(row.getValue())).isTrue();
+            assertThat(RowCodec.decodeField(field, source).equals(row.getValue()))
+                    .isTrue();
         }
     }
 

@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
-import io.aitta.kv.rows.DecodedEntry;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;

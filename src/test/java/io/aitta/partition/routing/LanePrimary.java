@@ -1,6 +1,5 @@
 package io.aitta.partition.routing;
 
-import io.aitta.kv.OwnEntries;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.HeapShare;
@@ -11,6 +10,7 @@ import io.aitta.kv.Deferral;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryPartition;
 import io.aitta.kv.Operations;
+import io.aitta.kv.OwnEntries;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;

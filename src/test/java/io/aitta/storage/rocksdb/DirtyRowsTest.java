@@ -3,10 +3,10 @@ package io.aitta.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.common.Invariant;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import io.aitta.common.Invariant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -54,7 +54,9 @@ class DirtyRowsTest {
             var expected = (reverse ? range.descendingMap() : range)
                     .values().stream().filter(row -> row != RowBatch.TOMBSTONE).toList();
             // Lists compare arrays by identity, so this also checks that each row has the right version.
-            assertThat(visited.equals(expected)).as("the visit has the rows of the model").isTrue();
+            assertThat(visited.equals(expected))
+                    .as("the visit has the rows of the model")
+                    .isTrue();
         }
     }
 

@@ -1,11 +1,11 @@
 package io.aitta.kv.redis.scripts;
 
-import io.aitta.kv.types.Scores;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.types.Scores;
 import io.aitta.lua.Limits;
 import io.aitta.lua.LuaStack;
 import io.aitta.lua.LuaStack.Type;

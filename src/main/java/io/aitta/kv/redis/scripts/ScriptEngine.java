@@ -208,7 +208,8 @@ final class ScriptEngine {
         for (int i = 1; i <= count; i++) {
             var argument =
                     switch (stack.type(i)) {
-                        case STRING -> UnsafeByteOperations.unsafeWrap(i > 1 ? stack.bytes(i) : lowerCase(stack.bytes(i)));
+                        case STRING ->
+                            UnsafeByteOperations.unsafeWrap(i > 1 ? stack.bytes(i) : lowerCase(stack.bytes(i)));
                         case NUMBER -> LuaReplies.format(stack.number(i));
                         default ->
                             throw new RedisException("ERR Lua redis lib command arguments must be strings or integers");

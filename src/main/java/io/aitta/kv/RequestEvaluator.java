@@ -55,6 +55,8 @@ final class RequestEvaluator {
     /** The connections that have a misrouted Redis command or transaction in the current request. */
     private final Set<Integer> misroutedConnections = new HashSet<>();
 
+    private final Operation.Builder scratch = Operation.newBuilder();
+
     RequestEvaluator(
             EntryBuilder entry,
             ExpiryDebt.Admits admits,
@@ -218,7 +220,7 @@ final class RequestEvaluator {
     }
 
     private Verdict add(byte[] encoded, int tag) {
-        var operation = OperationType.decode(encoded)
+        var operation = OperationType.decode(encoded, scratch)
                 .filter(decoded -> !decoded.hasPoll())
                 .orElse(null);
         if (operation == null) {

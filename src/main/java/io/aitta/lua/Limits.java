@@ -254,7 +254,7 @@ public final class Limits {
 
     /**
      * Collects the garbage of earlier scripts shortly before Lua would, which is when the state has doubled. While a
-     * script runs, Lua frees each object with a call of {@link #reallocate}, and such a call from C into Java costs ten
+     * script runs, Lua frees each object with a call of {@link #reallocate}, and such a call from C into Java costs several
      * times as much as the work itself. Only between scripts.
      */
     void collectIfDue() {

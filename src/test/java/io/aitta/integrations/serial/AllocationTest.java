@@ -20,7 +20,7 @@ class AllocationTest {
     private static final int BATCHES = 50;
 
     @ParameterizedTest(name = "{0}")
-    @CsvSource({"SET, 3300", "HSET, 4900", "ZADD, 12800", "XADD, 8100", "SESSION, 11800"})
+    @CsvSource({"SET, 3050", "HSET, 4700", "ZADD, 12600", "XADD, 7900", "SESSION, 11300"})
     void aRequestAllocatesNoMoreThanItDid(Workload workload, long maxBytes, @TempDir Path directory) {
         var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         try (var partition = new SerialPartition(directory)) {

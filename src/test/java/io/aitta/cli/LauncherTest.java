@@ -146,7 +146,7 @@ class LauncherTest {
     @Test
     void aCommandThatMovesDataInBulkGetsC2() throws Exception {
         assertThat(run(Map.of(), "-t", "users", "import", "users.jsonl").text)
-                .contains("java: -Xmx1g\n")
+                .contains("java: -Xmx1g\n", "java: -XX:MaxInlineLevel=6\n")
                 .doesNotContain("TieredStopAtLevel");
     }
 

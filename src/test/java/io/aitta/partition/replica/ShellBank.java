@@ -112,8 +112,13 @@ final class ShellBank {
         isStopped = true;
     }
 
+    /** Whether a transfer and an audit have succeeded since {@link #expectSuccess}. */
+    boolean hasSucceeded() {
+        return transfers > 0 && audits > 0;
+    }
+
     void check() {
-        if (!isIdle || transfers == 0 || audits == 0) {
+        if (!isIdle || !hasSucceeded()) {
             throw new AssertionError(name + " has made " + transfers + " transfers and " + audits
                     + " audits in the quiet phase" + (isIdle ? "" : ", and lacks a response"));
         }

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import java.util.ArrayList;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.LiveFiles;
@@ -133,6 +134,8 @@ final class ShellNode {
     private void checkChildrenAreDurable() {
         for (var partition : world.topology.partitions()) {
             if (partition.message().hasParent()
+                    // A replica that has moved here gets its rows from a snapshot.
+                    && partition.initialVoters().contains(id)
                     && disk.binlogs().persistenceIds().contains(ReplicaLog.persistenceId(id, partition.id()))
                     && process.store.find(partition.id()).isEmpty()) {
                 world.failed(id + " has a binlog of " + partition.id() + ", but its store has lost the split");
@@ -186,6 +189,11 @@ final class ShellNode {
 
         /** Takes the place of Cluster Sharding. */
         private final Map<PartitionId, ActorRef<Replica.Command>> entities = new HashMap<>();
+
+        /** The messages for the entities that are being passivated. They go to the next entity of their partition. */
+        private final Map<PartitionId, List<Replica.Command>> buffered = new HashMap<>();
+
+        private int passivations;
 
         private ReplicaContext replicaContext;
         private ActorRef<ReplicaHost.Command> host;
@@ -300,19 +308,33 @@ final class ShellNode {
                         ? InvariantWatch.around(log, broken -> world.failed(partition + " on " + id + ": " + broken))
                         : log;
             };
-            String name = of.table() + "-" + of.partition();
-            var front = spawn(AbsentReplica.create(of, replicaContext, ref -> {}, logs), "replica-" + name);
-            spawn(watch(front), "watch-" + name);
+            String name = of.table() + "-" + of.partition() + (passivations == 0 ? "" : "-" + passivations);
+            var front = spawn(AbsentReplica.create(of, replicaContext, ref -> passivate(of), logs), "replica-" + name);
+            spawn(watch(of, front), "watch-" + name);
             return front;
         }
 
+        /** Stops a replica that has moved away. Other idle entities stay. */
+        private void passivate(PartitionId of) {
+            if (replicas.leaving().contains(of) && buffered.putIfAbsent(of, new ArrayList<>()) == null) {
+                entities.get(of).tell(Replica.Signal.STOP);
+            }
+        }
+
         /** Ends the simulation if the front of the replica fails, because only the next request would restart it. */
-        private Behavior<Void> watch(ActorRef<?> watched) {
+        private Behavior<Void> watch(PartitionId of, ActorRef<?> watched) {
             return Behaviors.setup(context -> {
                 context.watch(watched);
                 return Behaviors.receive(Void.class)
                         .onSignal(Terminated.class, gone -> {
-                            throw world.failed("the front of the replica on " + id + " has stopped");
+                            var waiting = buffered.remove(of);
+                            if (waiting == null) {
+                                throw world.failed("the front of the replica on " + id + " has stopped");
+                            }
+                            passivations++;
+                            entities.remove(of);
+                            waiting.forEach(message -> tellEntity(of, message));
+                            return Behaviors.stopped();
                         })
                         .build();
             });
@@ -373,7 +395,11 @@ final class ShellNode {
         }
 
         private void tellEntity(PartitionId partition, Replica.Command message) {
-            entities.computeIfAbsent(partition, this::startEntity).tell(message);
+            if (buffered.containsKey(partition)) {
+                buffered.get(partition).add(message);
+            } else {
+                entities.computeIfAbsent(partition, this::startEntity).tell(message);
+            }
         }
 
         /** Connections are lost now and then, and small messages overtake large ones. */

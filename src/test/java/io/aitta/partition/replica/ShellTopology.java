@@ -59,7 +59,7 @@ final class ShellTopology {
         }
     }
 
-    private void split() {
+    void split() {
         var parent = anyPartition();
         world.trace("split of %s into %d", parent, table.size());
         if (world.hasTransactions && coordinator == null) {
@@ -73,17 +73,24 @@ final class ShellTopology {
             // A test has placed this partition itself.
             return;
         }
-        var known = id.isCoordinator() ? coordinator : table.get(id.partition());
-        if (primary.term().isNewerThan(known.term())) {
+        if (primary.term().isNewerThan(group(id).term())) {
             world.trace("%s has %s", id, primary);
-            var next = new ArrayList<>(table);
-            if (id.isCoordinator()) {
-                coordinator = known.withPrimary(primary);
-            } else {
-                next.set(id.partition(), known.withPrimary(primary));
-            }
-            publish(next);
+            replace(group(id).withPrimary(primary));
         }
+    }
+
+    PartitionInfo group(PartitionId id) {
+        return id.isCoordinator() ? coordinator : table.get(id.partition());
+    }
+
+    void replace(PartitionInfo group) {
+        var next = new ArrayList<>(table);
+        if (group.id().isCoordinator()) {
+            coordinator = group;
+        } else {
+            next.set(group.id().partition(), group);
+        }
+        publish(next);
     }
 
     private void publish(List<PartitionInfo> next) {

@@ -264,6 +264,18 @@ public final class SimulatedDisk {
                 });
                 return removed;
             }
+
+            @Override
+            public CompletionStage<Void> drop(String persistenceId) {
+                var removed = new CompletableFuture<Void>();
+                write(null, () -> {
+                    rows.remove(persistenceId);
+                    highest.remove(persistenceId);
+                    checkpoints.remove(persistenceId);
+                    removed.complete(null);
+                });
+                return removed;
+            }
         };
     }
 

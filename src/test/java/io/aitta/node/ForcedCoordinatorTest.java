@@ -1,5 +1,8 @@
 package io.aitta.node;
 
+import java.nio.file.Files;
+import java.io.IOException;
+import io.aitta.cli.Shell;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.client.AittaClient;
@@ -27,12 +30,16 @@ import org.junit.jupiter.api.io.TempDir;
 class ForcedCoordinatorTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
     private static final NodeId SURVIVOR = new NodeId("n1");
+    private static final String ADVICE = "restore LOCATION --table TABLE --overwrite";
 
     @TempDir
     Path dir;
 
+    @TempDir
+    Path backups;
+
     @Test
-    void aCoordinatorIsReplacedIfTheSurvivorKnowsItsMembersButHasNoneOfItsEntries() {
+    void aCoordinatorIsReplacedIfTheSurvivorKnowsItsMembersButHasNoneOfItsEntries() throws IOException {
         var builder = AittaNode.builder().dataDir(dir).set("aitta.node.id", SURVIVOR.value());
         try (var node = builder.start().awaitReady(TIMEOUT);
                 var client = clientOf(node)) {
@@ -41,8 +48,8 @@ class ForcedCoordinatorTest {
                             .setName("t")
                             .setPartitions(2)
                             .build());
-            client.table("t").set("a", "1").await();
-            client.table("t").set("b", "1").await();
+            client.table("t").execute("MSET", "a", "1", "b", "1").await();
+            succeeds(node, "backup create " + backups);
         }
         leaveOnlyTheBootstrapOf(new ClusterFile(dir)
                 .cachedTopology()
@@ -56,10 +63,20 @@ class ForcedCoordinatorTest {
                 var client = clientOf(node)) {
             assertThat(client.table("t").execute("DEL", "a", "b").await().getInteger())
                     .isEqualTo(2);
+
+            String report = Files.readString(dir.resolve("force-new-cluster.txt"));
+            assertThat(report).contains("t/256 (coordinator): replaced", "parts of transactions", "aitta " + ADVICE);
+            client.table("t").set("a", "half of a transaction").await();
+            succeeds(node, ADVICE.replace("LOCATION", backups.toString()).replace("TABLE", "t"));
+            assertThat(client.table("t").execute("MGET", "a", "b").await().getElementsList())
+                    .extracting(value -> value.getText().toStringUtf8())
+                    .containsExactly("1", "1");
         }
-        assertThat(dir.resolve("force-new-cluster.txt"))
-                .content()
-                .contains("t/256 (coordinator): replaced", "may hold parts of transactions across partitions");
+    }
+
+    private static void succeeds(AittaNode node, String line) {
+        var result = new Shell(node.endpoint().toString()).runLine("--timeout 40s " + line);
+        assertThat(result.status()).as("%s: %s", line, result.err()).isZero();
     }
 
     /** As if the other voters had been lost before the first election. */

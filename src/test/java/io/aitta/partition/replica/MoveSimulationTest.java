@@ -4,7 +4,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
 import io.aitta.history.Linearizability;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.topology.PartitionInfo;
@@ -33,7 +32,13 @@ class MoveSimulationTest {
 
     @Test
     void transactionsStayWholeWhileReplicasMove() {
-        Seeds.each(Tier.seeds("aitta.moves.seeds", 2, 2, 20), seed -> run(seed, ShellBug.NONE));
+        run(1, ShellBug.NONE);
+    }
+
+    @Test
+    @Tag("nightly")
+    void transactionsStayWholeWithOtherSeeds() {
+        Seeds.each(Integer.getInteger("aitta.moves.seeds", 10), seed -> run(seed, ShellBug.NONE));
     }
 
     @Test

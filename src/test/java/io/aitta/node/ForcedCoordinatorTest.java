@@ -1,10 +1,8 @@
 package io.aitta.node;
 
-import java.nio.file.Files;
-import java.io.IOException;
-import io.aitta.cli.Shell;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -16,6 +14,8 @@ import io.aitta.raft.Membership;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.RocksStore;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

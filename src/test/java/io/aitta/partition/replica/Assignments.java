@@ -1,11 +1,11 @@
 package io.aitta.partition.replica;
 
-import io.aitta.raft.Term;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
+import io.aitta.raft.Term;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import java.nio.charset.StandardCharsets;

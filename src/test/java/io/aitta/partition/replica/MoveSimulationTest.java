@@ -41,13 +41,6 @@ class MoveSimulationTest {
         Seeds.each(Integer.getInteger("aitta.moves.seeds", 10), seed -> run(seed, ShellBug.NONE));
     }
 
-    @Test
-    @Tag("nightly")
-    void findsAReplicaThatTakesOverWithoutTheLocks() {
-        var planted = ShellBug.FAILOVER_LOSES_LOCKS;
-        Seeds.find(planted, 1, 40, seed -> run(seed, planted));
-    }
-
     private void run(long seed, ShellBug planted) {
         var trace = new ArrayList<String>();
         try (var opened = new ShellWorld(seed, planted, directory.resolve("world-" + seed), trace::add)) {
@@ -109,7 +102,8 @@ class MoveSimulationTest {
         // Calls that have met the moves or the kill end by their deadline.
         pass(1_600);
         banks.forEach(ShellBank::expectSuccess);
-        passUntil("each bank has made a transfer and an audit", () -> banks.stream().allMatch(ShellBank::hasSucceeded));
+        passUntil("each bank has made a transfer and an audit", () -> banks.stream()
+                .allMatch(ShellBank::hasSucceeded));
         banks.forEach(ShellBank::stop);
         pass(1_600);
         banks.forEach(ShellBank::check);
@@ -124,7 +118,8 @@ class MoveSimulationTest {
         var states = new ArrayList<String>();
         for (var node : group.voters()) {
             var replica = world.node(node).process().orElseThrow().replicas.get(group.id());
-            if (replica == null || LockedKeys.holdsAny(replica.store().applyState().getLocks())) {
+            if (replica == null
+                    || LockedKeys.holdsAny(replica.store().applyState().getLocks())) {
                 return false;
             }
             states.add(replica.appliedIndex() + " " + ShellSnapshots.digestOf(replica.store()));

@@ -1,10 +1,10 @@
 package io.aitta.partition.replica;
 
-import io.aitta.topology.reconciler.ReplicaCommand;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.raft.Status;
 import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.List;
 import java.util.Optional;
 

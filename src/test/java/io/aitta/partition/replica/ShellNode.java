@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import java.util.ArrayList;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.LiveFiles;
@@ -39,6 +38,7 @@ import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;

@@ -1,5 +1,6 @@
 package io.aitta.kv.rows;
 
+import static com.google.common.base.Preconditions.checkArgument;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Lists;
@@ -77,6 +78,7 @@ public final class RowBatch implements RowLayout.Writer {
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
+        checkArgument(ORDER.compare(from, to) <= 0, "a deleted range ends before it begins");
         if (!rows.isEmpty()) {
             List.copyOf(rows.subMap(from, to).keySet()).forEach(key -> set(rows, key, null));
         }

@@ -1,6 +1,7 @@
 package io.aitta.kv.rows;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.aitta.Seeds;
 import io.aitta.kv.MemoryState;
@@ -38,6 +39,12 @@ class RowBatchTest {
                 }
             }
         });
+    }
+
+    /** The bug of one command must fail that command, instead of giving each replica an entry that it cannot apply. */
+    @Test
+    void rejectsARangeThatEndsBeforeItBegins() {
+        assertThatIllegalArgumentException().isThrownBy(() -> new RowBatch().deleteRange(bytes(2), bytes(1)));
     }
 
     private static void write(Random random, RowBatch batch, TreeMap<Integer, Integer> model) {

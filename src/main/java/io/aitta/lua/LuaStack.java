@@ -1,5 +1,6 @@
 package io.aitta.lua;
 
+import com.google.common.math.LongMath;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
@@ -187,12 +188,13 @@ public final class LuaStack {
 
     /**
      * Like {@link #pushTable()}, with space for the positions from 1 to {@code size}, which saves growing the table step
-     * by step.
+     * by step. The space is a power of two, as in a table that has grown: the length operator depends on the space once a
+     * script has set an element to nil, and must have the same result as in Redis.
      */
     public int pushArray(long size) {
         limits.checkMemory();
         reserve(8);
-        LuaApi.lua_createtable.call(thread, Math.min(size, MAX_PRESIZE));
+        LuaApi.lua_createtable.call(thread, size == 0 ? 0 : LongMath.ceilingPowerOfTwo(Math.min(size, MAX_PRESIZE)));
         return 1;
     }
 

@@ -129,13 +129,40 @@ public final class IndexCommands {
     }
 
     private static void define(KeySpace keys, Kind kind, ByteString name, StoredIndex.Builder value) {
-        long[] bytes = {ROW_BYTES + bytesOf(command(kind, name, value.build()))};
-        forEachDefinition(keys.rows(), other -> bytes[0] += other.get(1).equals(name) ? 0 : ROW_BYTES + bytesOf(other));
-        if (bytes[0] > MAX_TABLE_BYTES) {
+        if (addToTotal(keys, sizeOf(kind, name, value.build()) - storedSize(keys, kind, name)) > MAX_TABLE_BYTES) {
             throw RedisException.limit("the definitions of the table's indexes and aliases would exceed "
                     + (MAX_TABLE_BYTES >> 20) + " MiB; drop unused indexes, or let one index serve several prefixes");
         }
         write(keys, kind.row(name), value);
+    }
+
+    /**
+     * Returns the new total size of the definitions, and stores it unless it exceeds the limit. Must be called before
+     * their rows change. Without the stored total, creating n indexes would read n squared rows.
+     */
+    private static long addToTotal(KeySpace keys, long bytes) {
+        long[] total = {bytes};
+        IndexRows.get(keys.rows(), IndexRows.TOTAL)
+                .ifPresentOrElse(
+                        row -> total[0] += row.getTotalBytes(),
+                        () -> forEachDefinition(keys.rows(), command -> total[0] += ROW_BYTES + bytesOf(command)));
+        if (total[0] == 0) {
+            delete(keys, IndexRows.TOTAL);
+        } else if (total[0] <= MAX_TABLE_BYTES) {
+            write(keys, IndexRows.TOTAL, StoredIndex.newBuilder().setTotalBytes(total[0]));
+        }
+        return total[0];
+    }
+
+    /** 0 if there is no such index or alias. */
+    private static long storedSize(KeySpace keys, Kind kind, ByteString name) {
+        return IndexRows.get(keys.rows(), kind.row(name))
+                .map(row -> sizeOf(kind, name, row))
+                .orElse(0L);
+    }
+
+    private static long sizeOf(Kind kind, ByteString name, StoredIndex row) {
+        return ROW_BYTES + bytesOf(command(kind, name, row));
     }
 
     private static long bytesOf(List<ByteString> words) {
@@ -162,15 +189,18 @@ public final class IndexCommands {
         return keys -> {
             var name = require(keys, call.bytes(1));
             var rows = new ArrayList<ByteString>();
+            long[] bytes = {storedSize(keys, Kind.INDEX, name)};
             IndexRows.forEach(keys.rows(), Kind.ALIAS, (alias, row) -> {
                 if (row.getAliasOf().equals(name)) {
                     rows.add(Kind.ALIAS.row(alias));
+                    bytes[0] += sizeOf(Kind.ALIAS, alias, row);
                 }
             });
             if (deletesDocuments) {
                 deleteDocuments(
                         call, keys, SchemaParser.parse(stored(keys, name).getArgumentsList()));
             }
+            addToTotal(keys, -bytes[0]);
             rows.forEach(row -> delete(keys, row));
             keys.changeIndex(IndexChange.newBuilder()
                     .setRow(Kind.INDEX.row(name))
@@ -219,6 +249,7 @@ public final class IndexCommands {
             if (IndexRows.get(keys.rows(), row).isEmpty()) {
                 throw new RedisException("Alias does not exist");
             }
+            addToTotal(keys, -storedSize(keys, Kind.ALIAS, call.bytes(1)));
             delete(keys, row);
             return Replies.OK;
         };

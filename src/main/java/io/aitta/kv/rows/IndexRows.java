@@ -12,6 +12,7 @@ import java.util.function.BiConsumer;
  * all keys deletes the indexes and aliases too, as in Redis.
  *
  * <pre>
+ *   0 9 'b'         StoredIndex: the total size of the indexes and aliases
  *   0 9 'i' name    StoredIndex: an index
  *   0 9 'l' name    StoredIndex: an alias
  *   0 9 's'         the seal: the partition is about to split or has split, and accepts no index
@@ -34,6 +35,8 @@ public final class IndexRows {
             return prefix.concat(name);
         }
     }
+
+    public static final ByteString TOTAL = ByteString.copyFromUtf8("b");
 
     public static final ByteString SEAL = ByteString.copyFromUtf8("s");
 

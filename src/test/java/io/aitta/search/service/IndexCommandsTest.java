@@ -124,8 +124,12 @@ class IndexCommandsTest extends RedisNodeFixture {
         }
         assertThat(call("FT.CREATE more" + definition)).asString().contains("would exceed 4 MiB");
         assertThat(call("FT.ALTER i0 SCHEMA ADD n NUMERIC")).isEqualTo("OK");
+        call("FT.ALIASADD first i0");
         call("FT.DROPINDEX i0");
         assertThat(call("FT.CREATE more" + definition)).isEqualTo("OK");
+        assertThat(call("FT.CREATE last" + definition)).asString().contains("would exceed 4 MiB");
+        call("FLUSHDB");
+        assertThat(call("FT.CREATE last" + definition)).isEqualTo("OK");
     }
 
     @Test

@@ -26,8 +26,10 @@ class DefinitionSizeTest {
                 "ft.dropindex a")) {
             assertThat(redis.call(command)).as(command).isEqualTo("OK");
             long[] expected = {0};
-            IndexCommands.forEachDefinition(redis.state, words -> expected[0] +=
-                    256 + words.stream().mapToLong(word -> word.size() + 2).sum());
+            IndexCommands.forEachDefinition(
+                    redis.state,
+                    words -> expected[0] += 256
+                            + words.stream().mapToLong(word -> word.size() + 2).sum());
             var total = IndexRows.get(redis.state, IndexRows.TOTAL).map(StoredIndex::getTotalBytes);
             assertThat(total.orElse(0L)).as(command).isEqualTo(expected[0]);
         }

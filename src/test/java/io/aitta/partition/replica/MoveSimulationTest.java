@@ -41,6 +41,13 @@ class MoveSimulationTest {
         Seeds.each(Integer.getInteger("aitta.moves.seeds", 10), seed -> run(seed, ShellBug.NONE));
     }
 
+    @Test
+    @Tag("nightly")
+    void findsAReplicaThatTakesOverWithoutTheLocks() {
+        var planted = ShellBug.FAILOVER_LOSES_LOCKS;
+        Seeds.find(planted, 1, 40, seed -> run(seed, planted));
+    }
+
     private void run(long seed, ShellBug planted) {
         var trace = new ArrayList<String>();
         try (var opened = new ShellWorld(seed, planted, directory.resolve("world-" + seed), trace::add)) {

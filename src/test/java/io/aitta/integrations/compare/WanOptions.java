@@ -37,7 +37,7 @@ final class WanOptions {
             description = "The launcher of another build, to compare with (default: this one).")
     Path launcher = Compare.HOME.resolve("aitta");
 
-    @Option(names = "--update-docs", description = "Also put the results into docs/PERFORMANCE.md.")
+    @Option(names = "--update-docs", description = "Also put the results into docs/.")
     private boolean updatesDocs;
 
     @Option(
@@ -94,13 +94,14 @@ final class WanOptions {
     }
 
     /** Prints and saves the results. They reach the docs only if they are complete. */
-    void publish(String subcommand, String conditions, CharSequence table, boolean isComplete) throws IOException {
+    void publish(String subcommand, String pageName, String conditions, CharSequence table, boolean isComplete)
+            throws IOException {
         String markdown = Report.format(
                 "%s All nodes and clients on one machine. %s.\n%s\n\n%s",
                 conditions, LocalDate.now(), Machine.describe(Files.createDirectories(output)), table);
         Files.copy(Files.writeString(output.resolve(subcommand + ".md"), markdown), System.out);
         if (updatesDocs && isComplete) {
-            Path page = Compare.HOME.resolve("docs/PERFORMANCE.md");
+            Path page = Compare.HOME.resolve("docs").resolve(pageName);
             Files.writeString(page, Report.inserted(subcommand, markdown, Files.readString(page)));
         }
     }

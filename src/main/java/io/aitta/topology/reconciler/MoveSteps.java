@@ -256,7 +256,9 @@ public final class MoveSteps {
         } else if (command instanceof ReplicaCommand.Remove remove) {
             boolean isLost =
                     topology.node(remove.member()).filter(NodeInfo::lost).isPresent();
-            return !partition.isHeldBy(remove.member()) || isRemovedBy(remove, move) || move != null && isLost;
+            return !partition.isHeldBy(remove.member())
+                    || isRemovedBy(remove, move, partition)
+                    || move != null && isLost;
         } else if (command instanceof ReplicaCommand.Recover recover) {
             return partition.recovering() && partition.voters().equals(recover.survivors());
         }
@@ -278,13 +280,22 @@ public final class MoveSteps {
                         || move.promotes() && move.to().equals(Optional.of(node)));
     }
 
-    private static boolean isRemovedBy(ReplicaCommand.Remove remove, @Nullable Move move) {
+    private static boolean isRemovedBy(ReplicaCommand.Remove remove, @Nullable Move move, PartitionInfo partition) {
         if (move == null) {
             return false;
         }
         boolean isTooLateToCancel = move.to().equals(Optional.of(remove.primary()));
         return move.cancelling() && !isTooLateToCancel
                 ? move.to().equals(Optional.of(remove.member()))
-                : move.from().equals(Optional.of(remove.member()));
+                : move.from().equals(Optional.of(remove.member())) && !awaitsPromotion(move, partition);
+    }
+
+    /**
+     * The topology records a promotion before the old voter is removed. So a removal that arrives earlier was meant for an
+     * earlier move between the same nodes, which was cancelled, and would leave the partition a voter short.
+     */
+    private static boolean awaitsPromotion(Move move, PartitionInfo partition) {
+        return move.role() == ReplicaInfo.Role.VOTER
+                && move.to().filter(partition.learners()::contains).isPresent();
     }
 }

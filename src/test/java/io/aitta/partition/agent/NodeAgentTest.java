@@ -25,6 +25,7 @@ import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.Moves;
 import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.TableInfo;
@@ -258,6 +259,8 @@ class NodeAgentTest {
         n1.await(
                 "promoted",
                 () -> report(P).membership().isVoter(N1) && report(P).settled());
+        var promoted = TABLE.newPartition(P.partition(), List.of(N2, N1));
+        ASSIGNMENTS.wants(topology(new Moves(1, List.of(move), List.of(), false), promoted));
         perform(new ReplicaCommand.Transfer(P, N2, report(P).term(), N1));
         n1.await("transferred", () -> n1.isPrimary(P));
 
@@ -285,6 +288,10 @@ class NodeAgentTest {
         for (NodeId learner : holders.subList(1, holders.size())) {
             moved = moved.with(ReplicaInfo.learner(learner));
         }
+        return topology(moves, moved);
+    }
+
+    private static Topology topology(Moves moves, PartitionInfo moved) {
         return new Topology(
                 new Epoch(4 + moves.begun()),
                 "c",

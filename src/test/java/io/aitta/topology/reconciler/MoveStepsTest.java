@@ -263,6 +263,14 @@ class MoveStepsTest {
         }
 
         @Test
+        void aLateRemovalOfTheOldVoterIsNotAllowedWhileItsSuccessorIsALearner() {
+            var partition = PartitionInfo.bootstrapped(P, Groups.ids("n1", "n2", "n3", "n4"))
+                    .withDemoted(id("n4"));
+            Topology repeated = topology(partition, new Moves(1, List.of(REPLACE), List.of(), false));
+            assertThat(allowed(repeated)).containsExactly(add, promote);
+        }
+
+        @Test
         void onlyTheRollbackOfACancelledMoveIsAllowed() {
             Topology cancelled = topology(Optional.of(REPLACE.cancelled()), "n1", "n2", "n3", "n4");
             assertThat(allowed(cancelled)).containsExactly(removeNew);

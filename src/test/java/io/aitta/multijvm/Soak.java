@@ -21,9 +21,10 @@ import picocli.CommandLine.Spec;
         usageHelpWidth = 100,
         description = {
             "Runs four nodes with production JVM settings and the Helm chart's memory, under a mixed load and random "
-                    + "faults. Beside them, it runs the simulators with fresh seeds.",
-            "Each round creates a table, checks the history of its clients, drops it, and samples the nodes. The run fails "
-                    + "if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
+                    + "faults. The load has transactions across partitions, a search index and a continuous backup. "
+                    + "Beside the nodes, it runs the simulators with fresh seeds.",
+            "Each round creates a table, checks the history of its clients and the backup, drops the table, and samples "
+                    + "the nodes. The run fails if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
                     + "restarted, so that its leaks add up. A run of fewer than " + Growth.MIN_SAMPLES
                     + " rounds cannot judge growth, and fails.%n"
         },

@@ -16,6 +16,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -27,12 +28,13 @@ import java.util.concurrent.atomic.AtomicReference;
  * The real nodes of a {@link Soak}, and its rounds. In a round, a {@link Load} uses a new table while replicas move and
  * {@link RandomFaults} strike. Its history is then checked and dropped with the table, so the checkers' memory does not depend on
  * the length of the run. The {@link SoakApplication}s use one table for the whole run, so that leaks of a partition add up.
+ * A {@link SoakBackup} follows all tables, and is checked after each round.
  */
 final class SoakCluster implements AutoCloseable {
     /** @param rate the most operations per second */
     record Options(Duration time, Duration round, int rate, int faultsPerRound, long seed) {}
 
-    /** The subdirectory with the nodes' data. */
+    /** The subdirectory with the nodes' data and the backup. */
     static final String DATA = "data";
 
     private static final String LASTING_TABLE = "applications";
@@ -43,6 +45,7 @@ final class SoakCluster implements AutoCloseable {
     /** The limit of waits. It is long, because a busy machine is not a finding. */
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
+    private final Path directory;
     private final Options options;
     private final SoakLog log;
     private final Random random;
@@ -54,6 +57,7 @@ final class SoakCluster implements AutoCloseable {
     private int undecidedHistories;
 
     SoakCluster(Path directory, Options options, SoakLog log) throws IOException {
+        this.directory = directory;
         this.options = options;
         this.log = log;
         random = new Random(options.seed());
@@ -102,11 +106,13 @@ final class SoakCluster implements AutoCloseable {
         createTable(LASTING_TABLE);
         applications.add(new SoakApplication(List.of(survivor), LASTING_TABLE, new Random(random.nextLong())));
         applications.add(new SoakApplication(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong())));
-        try {
+        var location = directory.resolve(DATA).resolve("backup");
+        try (var backup = new SoakBackup(cluster, location, directory.resolve("logs"), TIMEOUT)) {
+            backup.awaitPresent();
             var lastRound = Duration.ZERO;
             for (int round = 1; round == 1 || isTimeLeftFor(lastRound); round++) {
                 var begin = log.elapsed();
-                runRound(round);
+                runRound(round, backup);
                 lastRound = log.elapsed().minus(begin);
             }
         } finally {
@@ -128,15 +134,16 @@ final class SoakCluster implements AutoCloseable {
         return log.elapsed().plus(next).compareTo(options.time()) <= 0;
     }
 
-    private void runRound(int round) {
+    private void runRound(int round, SoakBackup backup) {
         var begin = log.elapsed();
         var cpuBefore = cpuTime();
         String table = "round-" + round;
         createTable(table);
-        if (!log.check("round " + round, () -> loadWithFaults(table))) {
+        if (!log.check("round " + round, () -> verifyBackup(backup, table, loadWithFaults(table)))) {
             recover();
         }
         cluster.closeClients();
+        dropTable(SoakBackup.RESTORED_TABLE);
         dropTable(table);
         var sample = new AtomicReference<String>();
         // jcmd gives up if a busy node does not respond within ten seconds.
@@ -185,10 +192,13 @@ final class SoakCluster implements AutoCloseable {
         });
     }
 
-    private void loadWithFaults(String table) {
+    /** Returns a random time at which the load was running. */
+    private Instant loadWithFaults(String table) {
         var faults = new RandomFaults(cluster, random, fault -> log.say("%s", fault));
         try (var load = Load.paced(cluster, table, random, REDIS_CLIENTS, applications, options.rate(), TIMEOUT)
                 .withTransactions(random)) {
+            var sometime = Instant.ofEpochMilli(
+                    System.currentTimeMillis() + random.nextLong(options.round().toMillis()));
             // An admin command for about every 500 operations.
             var longestPause = Duration.ofSeconds(1_000).dividedBy(Math.min(options.rate(), 1_000));
             try (var restless = Restless.on(cluster, table, new Random(random.nextLong()), longestPause)) {
@@ -206,7 +216,14 @@ final class SoakCluster implements AutoCloseable {
             load.awaitProgress(1);
             undecidedHistories += load.verifyIfDecidable() ? 0 : 1;
             log.say("%s: %s", table, load.summary());
+            return sometime;
         }
+    }
+
+    private void verifyBackup(SoakBackup backup, String table, Instant time) {
+        backup.drill();
+        backup.verifyBankAt(table, time, admin);
+        log.say("%s: the restore drill has passed, and a restore to %s has the bank's total", table, time);
     }
 
     private void passUntil(Duration elapsed) {

@@ -98,6 +98,7 @@ public final class UpgradeTrial {
             step("downgrade to " + previous.name(), () -> rollTo(previous, "downgraded"));
             step("upgrade again", () -> rollTo(current, "upgraded-again"));
             step("finalize", this::finalizeUpgrade);
+            step("split the table default", this::splitDefaultTable);
             step("restore into the upgraded cluster", this::restoreUnderOtherNames);
             step("check the history", () -> load.verify());
             if (load != null) {
@@ -210,6 +211,14 @@ public final class UpgradeTrial {
             verifyReplicasOn(node);
             load.awaitProgress();
         }
+        verifyCluster(tenants);
+    }
+
+    /** The previous release has written this table. From now on, reading all its keys takes the coordinator. */
+    private void splitDefaultTable() {
+        aitta(current, "table", "split", "default", "--partitions", "4", "--wait");
+        awaitHealthy();
+        load.awaitProgress();
         verifyCluster(tenants);
     }
 

@@ -134,7 +134,6 @@ final class RequestReader {
                 throw bad(name, name + ": this is one value, not a list or an object");
             }
             requireShortNumbers(name, field, value);
-            requireShortNumbers(name, field, value);
             try {
                 JsonFormat.parser()
                         .merge(JSON.createObjectNode().set(name, value).toString(), message);

@@ -19,11 +19,12 @@ import java.util.function.BiConsumer;
  * How a partition's state is laid out in sorted rows, and which rows a change writes. A row's key starts with one byte
  * for its bucket ({@link KeyHash}), so that a split moves no rows, and one for its type:
  *
- * <pre> bucket 1 client-id slot      StoredSession: some outcomes of a write session, in the partition's first bucket
- * bucket 2 key name            StoredField: an element of a collection or a chunk of a string, see FieldKey bucket 3
- * key                 StoredValue: a small string, or the header of a collection or of a string in Chunks bucket 4 time
- * key            empty: the expiry index 0      5 key                 StoredValue: a copy of the key's row of type 3,
- * if there is an OrderedIndex
+ * <pre>
+ * bucket 1 client-id slot   StoredSession: some outcomes of a write session, in the partition's first bucket
+ * bucket 2 key name         StoredField: an element of a collection or a chunk of a string, see FieldKey
+ * bucket 3 key              StoredValue: a small string, or the header of a collection or of a string in Chunks
+ * bucket 4 time key         empty: the expiry index
+ * 0      5 key              StoredValue: a copy of the key's row of type 3, if there is an OrderedIndex
  * </pre>
  *
  * A small collection has no rows of type 2, because its header holds them: see {@code PackedRows}.

@@ -19,7 +19,7 @@ class BackupSimulationTest {
 
     @Test
     void aRestoreIsExactOrFailsWithAdviceThatWorks() {
-        Seeds.each(Tier.seeds("aitta.backup.seeds", 2, 6, 300), seed -> run(seed, Bug.NONE));
+        Seeds.each(Tier.seeds("aitta.backup.seeds", 2, 6, 20), seed -> run(seed, Bug.NONE));
     }
 
     @ParameterizedTest

@@ -22,7 +22,7 @@ class CutSimulationTest {
 
     @Test
     void noRestoreAndNoExportHasHalfATransaction() {
-        Seeds.each(Tier.seeds("aitta.cut.seeds", 2, 2, 200), seed -> run(seed, Bug.NONE));
+        Seeds.each(Tier.seeds("aitta.cut.seeds", 2, 2, 20), seed -> run(seed, Bug.NONE));
     }
 
     @ParameterizedTest

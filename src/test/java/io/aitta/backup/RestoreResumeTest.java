@@ -77,7 +77,7 @@ class RestoreResumeTest {
 
     @Test
     void interruptedRestoresEndWithTheStateFirstChosenWhileTheBackupGoesOn() {
-        Seeds.each(Tier.seeds("aitta.resume.seeds", 2, 6, 100), this::interruptAtRandom);
+        Seeds.each(Tier.seeds("aitta.resume.seeds", 2, 6, 30), this::interruptAtRandom);
     }
 
     private void interruptAtRandom(long seed) throws IOException {

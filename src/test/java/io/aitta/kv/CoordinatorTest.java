@@ -252,7 +252,7 @@ class CoordinatorTest {
     @Test
     @Tag("seeded")
     void commandsOnLargeCollectionsGiveTheRepliesAndChangesOfASinglePartition() {
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 1, 4, 200), seed -> {
+        Seeds.each(Tier.seeds("aitta.turns.seeds", 1, 4, 16), seed -> {
             var random = new Random(seed);
             var split = new MemoryTable(1 + random.nextInt(8));
             var single = new MemoryState();

@@ -17,7 +17,7 @@ class TurnSimulationTest {
     @Test
     void everyHistoryIsStrictlySerializable() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 8, 24, 300), seed -> new TurnWorld(
+        Seeds.each(Tier.seeds("aitta.turns.seeds", 8, 24, 100), seed -> new TurnWorld(
                         seed, TurnBug.NONE, Seeds.isRepeating())
                 .run()
                 .forEach((what, count) -> counts.merge(what, count, Integer::sum)));

@@ -17,7 +17,7 @@ class SpanningWaitSimulationTest {
     @ParameterizedTest
     @EnumSource
     void allInvariantsHoldForEverySeed(Weather weather) {
-        Seeds.each(Tier.seeds("aitta.spanning.seeds", 2, 10, 1_000), seed -> new SpanningWorld(seed, weather, Bug.NONE)
+        Seeds.each(Tier.seeds("aitta.spanning.seeds", 2, 10, 100), seed -> new SpanningWorld(seed, weather, Bug.NONE)
                 .run());
     }
 

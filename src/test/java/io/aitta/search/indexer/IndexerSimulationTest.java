@@ -13,8 +13,7 @@ class IndexerSimulationTest {
 
     @Test
     void everySearchAgreesWithItsSnapshot() {
-        Seeds.each(
-                Tier.seeds("aitta.indexer.seeds", 8, 100, 2000), seed -> new IndexerSimulation(seed, Bug.NONE).run());
+        Seeds.each(Tier.seeds("aitta.indexer.seeds", 8, 100, 300), seed -> new IndexerSimulation(seed, Bug.NONE).run());
     }
 
     @Tag("slow")

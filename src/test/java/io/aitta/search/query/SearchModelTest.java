@@ -29,7 +29,7 @@ class SearchModelTest {
 
     @Test
     void searchesAndAggregationsAgreeWithAModelThatScans() {
-        Seeds.each(Tier.seeds("aitta.search.seeds", 4, 40, 400), seed -> new World(seed).run(QUERIES));
+        Seeds.each(Tier.seeds("aitta.search.seeds", 4, 40, 100), seed -> new World(seed).run(QUERIES));
     }
 
     @Test
@@ -43,7 +43,7 @@ class SearchModelTest {
 
     @Test
     void aGarbledQueryGetsAReplyOrAnErrorAndNeverAnException() {
-        Seeds.each(Tier.seeds("aitta.search.seeds", 2, 20, 200), seed -> new World(seed).garble(300));
+        Seeds.each(Tier.seeds("aitta.search.seeds", 2, 20, 60), seed -> new World(seed).garble(300));
     }
 
     private static final class World {

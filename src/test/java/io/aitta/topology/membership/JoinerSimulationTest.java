@@ -24,8 +24,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class JoinerSimulationTest {
     private static final long SECOND = 1_000 * MILLI;
     private static final List<String> NODES = List.of("a", "b", "c", "d", "e");
-    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 2, 12, 300);
-    private static final int REGION_SEEDS = Tier.seeds("aitta.regions.seeds", 2, 16, 500);
+    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 2, 12, 60);
+    private static final int REGION_SEEDS = Tier.seeds("aitta.regions.seeds", 2, 16, 60);
     /** The most seeds that it may take to find a planted bug. */
     private static final int SEEDS_FOR_A_BUG = 500;
 

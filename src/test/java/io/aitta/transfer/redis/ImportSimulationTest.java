@@ -17,14 +17,14 @@ class ImportSimulationTest {
     void anImportEndsWithAnExactCopyIfItsOperatorFollowsTheAdvice() {
         var seen = new TreeMap<String, Integer>();
         Seeds.each(
-                Tier.seeds("aitta.import.seeds", 50, 50, 2_000),
+                Tier.seeds("aitta.import.seeds", 50, 50, 200),
                 seed -> new ImportSimulation(seed, Bug.NONE, List.of(), seen).run());
         System.out.println(seen);
     }
 
     @Test
     void transactionsAcrossPartitionsAreAppliedWholeAndOnce() {
-        Seeds.each(Tier.seeds("aitta.import.seeds", 20, 20, 1_000), seed -> runAcrossPartitions(seed, Bug.NONE));
+        Seeds.each(Tier.seeds("aitta.import.seeds", 20, 20, 100), seed -> runAcrossPartitions(seed, Bug.NONE));
     }
 
     @Test

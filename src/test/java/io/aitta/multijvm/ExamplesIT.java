@@ -97,6 +97,7 @@ class ExamplesIT {
      * its standard input ends, prints "ran NUMBER" for each run of a job, and finally "accepted COUNT".
      */
     @Test
+    @Timeout(900)
     void jobQueuesWithoutHashTagsRunEachJobOnceWhileTheirDatabaseIsSplit() throws IOException {
         needs("ruby", "-e", "require 'sidekiq'");
         needs(DEBIAN_PYTHON, "-c", "import celery, redis");
@@ -133,12 +134,16 @@ class ExamplesIT {
         return Program.of(dir, command, environment);
     }
 
+    /** Fails if the queue stalls. On a busy machine, Celery may need minutes for these jobs in a split database. */
     private void awaitMoreJobs(String name, Program program) {
         long target = jobsThatRan(program.output()).count() + 100;
-        Await.until(
-                () -> name + " runs more jobs: " + program.errors(),
-                Duration.ofMinutes(2),
-                () -> !program.isAlive() || jobsThatRan(program.output()).count() >= target);
+        for (long count = target - 90; count <= target; count += 10) {
+            long next = count;
+            Await.until(
+                    () -> name + " runs job " + next + ": " + program.errors(),
+                    Duration.ofMinutes(2),
+                    () -> !program.isAlive() || jobsThatRan(program.output()).count() >= next);
+        }
         assertThat(program.isAlive()).as(program.errors()).isTrue();
         stage.say("%s has run %d jobs", name, target);
     }

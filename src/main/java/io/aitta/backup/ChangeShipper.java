@@ -368,11 +368,14 @@ final class ChangeShipper implements AutoCloseable {
         } catch (Corrupt corrupt) {
             warnings.accept(corrupt.getMessage() + "; the log continues after a gap");
         }
-        if (named > listing.last()) {
-            warnings.accept("the log has lost its batches up to " + named + "; it continues after a gap");
+        // A group is merged only after the next has begun, so a log that ends with a merged file has lost a batch.
+        boolean endsMerged = listing.last() > 0 && !listing.tail().contains(listing.last());
+        long lastWritten = Math.max(named, listing.last() + (endsMerged ? 1 : 0));
+        if (lastWritten > listing.last()) {
+            warnings.accept("the log has lost its batches up to " + lastWritten + "; it continues after a gap");
         }
         chain = loaded;
-        nextSequence = Math.max(named, listing.last()) + 1;
+        nextSequence = lastWritten + 1;
         completeUntil = new HashMap<>();
         firstHeads = Map.of();
         lost.clear();

@@ -79,6 +79,14 @@ public final class BackupLog {
         }
 
         /**
+         * Whether the log had a batch after {@link #last}. A group is merged only after the next group has begun, so an
+         * intact log never ends with a merged file. The loss of other batches at the end leaves no trace here.
+         */
+        public boolean hasLostItsEnd() {
+            return mergedWith(last()).isPresent();
+        }
+
+        /**
          * The number of the first batch after the file that holds batch {@code sequence}; {@link Long#MAX_VALUE} if
          * there is none.
          */
@@ -183,6 +191,17 @@ public final class BackupLog {
     }
 
     public Listing list() throws IOException {
+        var listing = listOnce();
+        // A writer may have begun a group and merged the previous one after the tail was listed. That is no loss.
+        long seen = 0;
+        while (listing.hasLostItsEnd() && listing.last() != seen) {
+            seen = listing.last();
+            listing = listOnce();
+        }
+        return listing;
+    }
+
+    private Listing listOnce() throws IOException {
         // The tail is listed first, so a batch that is merged meanwhile is in at least one of the lists.
         var tail = new TreeSet<Long>();
         storage.list(TAIL).stream()

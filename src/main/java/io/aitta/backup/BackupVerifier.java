@@ -175,6 +175,11 @@ public final class BackupVerifier {
                         + backup.number() + " has seen");
             }
         }
+        // The loss of a batch that a backup names has been reported already.
+        if (listing.hasLostItsEnd() && catalog.lastNamedBatch() <= listing.last()) {
+            problems.add("the log has lost its batches after " + listing.last()
+                    + ". The next 'aitta backup create' continues it with a full backup");
+        }
         if (problems.isEmpty() && base.isPresent()) {
             log.head(listing)
                     .filter(head -> RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)

@@ -368,9 +368,7 @@ final class ChangeShipper implements AutoCloseable {
         } catch (Corrupt corrupt) {
             warnings.accept(corrupt.getMessage() + "; the log continues after a gap");
         }
-        // A group is merged only after the next has begun, so a log that ends with a merged file has lost a batch.
-        boolean endsMerged = listing.last() > 0 && !listing.tail().contains(listing.last());
-        long lastWritten = Math.max(named, listing.last() + (endsMerged ? 1 : 0));
+        long lastWritten = Math.max(named, listing.last() + (listing.hasLostItsEnd() ? 1 : 0));
         if (lastWritten > listing.last()) {
             warnings.accept("the log has lost its batches up to " + lastWritten + "; it continues after a gap");
         }

@@ -34,6 +34,9 @@ public final class MissingFiles {
         if (head.newest().sequence() < listing.last()) {
             problems.add("the log cannot be read after batch " + head.newest().sequence());
         }
+        if (listing.hasLostItsEnd()) {
+            problems.add("the log has lost its batches after " + listing.last());
+        }
         var holes = holesIn(listing);
         holes.removeIf(hole -> head.checkpoint().gaps().stream()
                 .anyMatch(gap -> gap.lastBatch() < hole.first() && hole.last() < gap.nextBatch()));

@@ -12,6 +12,8 @@ import io.aitta.proto.v1.Role;
 import io.aitta.transfer.BinlogCursor.Position;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,6 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -192,5 +195,26 @@ class BackupLogTest {
                     .setLogIndex(Math.max(0, index));
         }
         return partition;
+    }
+
+    @Test
+    void aMergeDuringAListingIsNotTakenForALoss() throws IOException {
+        var storage = new DirectoryStorage(root);
+        var writer = new FutureTask<Void>(() -> {
+            log.append(batch(9));
+            log.append(batch(10));
+            log.merge(batch(10).header(), (corrupt, gap) -> problems.add(corrupt.getMessage()));
+            return null;
+        });
+        InvocationHandler writesAfterTheFirstCall = (proxy, method, arguments) -> {
+            Object result = method.invoke(storage, arguments);
+            writer.run();
+            return result;
+        };
+        var listing = new BackupLog((BackupStorage) Proxy.newProxyInstance(
+                        getClass().getClassLoader(), new Class<?>[] {BackupStorage.class}, writesAfterTheFirstCall))
+                .list();
+        assertThat(listing.merged()).containsOnlyKeys(1L, 4L, 7L);
+        assertThat(listing.hasLostItsEnd()).isFalse();
     }
 }

@@ -22,12 +22,6 @@ class BackupSimulationTest {
         Seeds.each(Tier.seeds("aitta.backup.seeds", 2, 6, 20), seed -> run(seed, Bug.NONE));
     }
 
-    /** In this run, the only batch after the last merged file is deleted, and no backup has named that batch. */
-    @Test
-    void aLogThatEndsWithAMergedFileIsContinued() throws IOException {
-        run(576072708, Bug.NONE);
-    }
-
     @ParameterizedTest
     @CsvSource({
         "POSITIONS_NAME_NO_HISTORY, 3",

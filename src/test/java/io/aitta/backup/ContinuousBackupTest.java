@@ -489,6 +489,36 @@ class ContinuousBackupTest extends BackupFixture {
     }
 
     @Test
+    void theLossOfAllBatchesAfterAMergedFileIsReportedAndTheLogRecovers() throws IOException {
+        begin();
+        put("t", "key-1", "merged");
+        ship();
+        var merged = content("t");
+        source.clockAhead = Duration.ofHours(1);
+        put("t", "key-1", "in the lost batch");
+        ship();
+        backup.merge();
+        for (long batch : BackupRepository.in(root).log().list().tail()) {
+            Files.delete(root.resolve(String.format(Locale.ROOT, "log/tail/%012d", batch)));
+        }
+
+        String loss = "the log has lost its batches after ";
+        assertThat(shell.runLine("backup show " + root).err()).contains(loss);
+        assertThat(shell.runLine("backup verify " + root).err()).contains(loss);
+        var rejected = restore("t", null);
+        assertThat(rejected.err()).contains(loss);
+        assertThat(restored("t", rejected.err().replaceFirst("(?s).*--until (batch:\\d+).*", "$1")))
+                .isEqualTo(merged);
+
+        begin();
+        put("t", "key-2", "later");
+        ship();
+        assertThat(backups).hasSize(2);
+        assertThat(notes).noneMatch(note -> note.contains("another process"));
+        assertThat(restored("t", null)).isEqualTo(content("t"));
+    }
+
+    @Test
     void theRetentionKeepsEveryTimeWithinItAndDeletesTheRest() throws IOException {
         scope = Scope.of("t");
         retention = Optional.of(Duration.ofHours(2));

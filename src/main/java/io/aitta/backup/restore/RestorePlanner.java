@@ -207,6 +207,10 @@ final class RestorePlanner implements Closeable {
             throw new BackupException.Corrupt("the log has lost its batches after " + last + ", which a backup has"
                     + " seen; --until " + newest.number() + " restores the newest full backup alone");
         }
+        if (head.listing().hasLostItsEnd()) {
+            throw new BackupException.Corrupt("the log has lost its batches after " + last + "; --until batch:" + last
+                    + " restores the state before them");
+        }
         catalog.unreadable()
                 .tailMap(newest.number())
                 .values()

@@ -2,12 +2,16 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ShellWords;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
@@ -18,6 +22,15 @@ public final class Shell {
     public record Result(int status, byte[] outBytes, String err) {
         public String out() {
             return new String(outBytes, StandardCharsets.UTF_8);
+        }
+
+        /** Parses the output of a command that was run with {@code -o json}. */
+        public JsonNode json() {
+            try {
+                return new ObjectMapper().readTree(outBytes);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
         }
 
         public void prints(String out) {

@@ -30,7 +30,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -153,8 +152,7 @@ class BackupIT {
     }
 
     private static Shell shell(Cluster cluster) {
-        return new Shell(
-                cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(",")));
+        return new Shell(cluster.endpoints());
     }
 
     private static ByteString value(int number) {

@@ -2,6 +2,8 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.Shell;
+import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Consistency;
@@ -10,6 +12,7 @@ import io.aitta.client.Transaction;
 import io.aitta.client.VersionedValue;
 import io.aitta.history.ListAppends;
 import io.aitta.history.ListAppends.Outcome;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -34,6 +37,9 @@ import java.util.stream.IntStream;
 final class Bank {
     static final List<String> ACCOUNTS =
             IntStream.range(0, 16).mapToObj(i -> "account-" + i).toList();
+
+    /** The table that {@link #restore} creates or overwrites. */
+    static final String RESTORED_TABLE = "restored";
 
     private static final int LISTS = 8;
 
@@ -165,5 +171,24 @@ final class Bank {
     @Override
     public String toString() {
         return transfers + " transfers and " + audits + " audits";
+    }
+
+    /**
+     * Restores a bank's table as {@link #RESTORED_TABLE}, and checks the total.
+     *
+     * @param time a time that the continuous backup in {@code location} has reached
+     * @return the restored balances, by account
+     */
+    static Map<String, String> restore(
+            Cluster cluster, AittaClient client, String location, String table, Instant time) {
+        var result = new Shell(cluster.endpoints())
+                .runLine("--timeout 3m restore %s --table %s --as %s --partitions 1 --overwrite --until %s"
+                        .formatted(location, table, RESTORED_TABLE, time));
+        assertThat(result.status()).as(result.err()).isZero();
+        assertThat(result.err()).doesNotContain("parts of transactions");
+        var balances = read(client.table(RESTORED_TABLE), ACCOUNTS);
+        assertThat(balances).as("the accounts at %s", time).isNotEmpty();
+        assertThat(total(balances)).as("the total at %s", time).isZero();
+        return balances;
     }
 }

@@ -160,6 +160,11 @@ final class Cluster implements AutoCloseable {
         return nodes;
     }
 
+    /** The gRPC addresses of all nodes, as the option {@code --endpoints} takes them. */
+    String endpoints() {
+        return nodes.stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(","));
+    }
+
     /** @param number from 1 */
     NodeProcess node(int number) {
         return nodes.get(number - 1);

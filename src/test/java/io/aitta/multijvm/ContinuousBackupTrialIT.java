@@ -3,9 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.Await;
-import io.aitta.cli.Aitta;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -14,7 +12,6 @@ import io.aitta.client.ScanOptions;
 import io.aitta.config.Directories;
 import io.aitta.s3.SeaweedFs;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,7 +24,6 @@ import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -67,14 +63,13 @@ class ContinuousBackupTrialIT {
     private final List<Thread> writers = new ArrayList<>();
     private volatile boolean isWriting = true;
     private SeaweedFs s3;
-    private Process backupProcess;
+    private BackupProcess backup;
 
     @AfterEach
     void stopAll() throws Exception {
         stopWriters();
-        if (backupProcess != null) {
-            backupProcess.destroyForcibly().waitFor();
-            stage.say("the backup has printed:%n%s", Files.readString(dir.resolve("backup.log")));
+        if (backup != null) {
+            killBackup();
         }
         if (s3 != null) {
             s3.close();
@@ -89,13 +84,13 @@ class ContinuousBackupTrialIT {
         s3.awaitReady();
         startWriters(cluster.client(Duration.ofSeconds(10)).table("default"));
         startBackup(cluster);
-        awaitRestorable(cluster, System.currentTimeMillis());
+        backup.awaitRestorable(Instant.now());
 
         long inOutage = stopS3ForAWhile(cluster);
-        backupProcess.destroyForcibly().waitFor();
+        killBackup();
         startBackup(cluster);
         long flushed = flushAll(cluster);
-        awaitRestorable(cluster, flushed);
+        backup.awaitRestorable(Instant.ofEpochMilli(flushed));
 
         var findings = json(cluster, "backup search " + LOCATION).get("findings");
         assertThat(findings.findValuesAsText("kind")).containsExactly("flush");
@@ -104,10 +99,10 @@ class ContinuousBackupTrialIT {
         restoresExactly(cluster, "before-flush", second.toEpochMilli());
         restoresExactly(cluster, "in-outage", inOutage);
         // The restored tables have gone into the log too.
-        awaitRestorable(cluster, System.currentTimeMillis());
+        backup.awaitRestorable(Instant.now());
         Await.pass(Duration.ofMillis(3_000 + stage.random().nextInt(2_000)));
 
-        backupProcess.destroyForcibly();
+        killBackup();
         cluster.killAll();
         stopWriters();
         for (var node : cluster.nodes()) {
@@ -126,7 +121,7 @@ class ContinuousBackupTrialIT {
         s3.start();
         s3.awaitReady();
         long back = System.currentTimeMillis();
-        awaitRestorable(cluster, back);
+        backup.awaitRestorable(Instant.ofEpochMilli(back));
         stage.say("the backup has caught up %,d ms after S3 was back", System.currentTimeMillis() - back);
         return middle;
     }
@@ -215,58 +210,21 @@ class ContinuousBackupTrialIT {
         }
     }
 
-    private void startBackup(Cluster cluster) throws IOException {
-        var command = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:+UseSerialGC",
-                        "-XX:TieredStopAtLevel=1",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Aitta.class.getName(),
-                        "--endpoints=" + endpoints(cluster),
-                        "--timeout=30s",
-                        "backup",
-                        "create",
-                        LOCATION,
-                        "--follow")
-                .redirectErrorStream(true)
-                .redirectOutput(ProcessBuilder.Redirect.appendTo(
-                        dir.resolve("backup.log").toFile()));
-        command.environment().keySet().removeIf(name -> name.startsWith("AWS_"));
-        command.environment().putAll(s3.environment());
-        backupProcess = command.start();
+    private void startBackup(Cluster cluster) {
+        backup = new BackupProcess(cluster, LOCATION, s3.environment(), dir, LIMIT);
     }
 
-    /** Waits until 'backup show' has one range, which reaches this time. */
-    private void awaitRestorable(Cluster cluster, long millis) {
-        Await.until("the backup reaches " + Instant.ofEpochMilli(millis), LIMIT, () -> {
-            assertThat(backupProcess.isAlive()).as("the backup runs").isTrue();
-            Await.pass(Duration.ofMillis(250));
-            var shown = shell(cluster).runLine("-o json backup show " + LOCATION);
-            return shown.status() == 0
-                    && parse(shown.out()).at("/ranges/0/to_millis").asLong() >= millis;
-        });
-    }
-
-    private static String endpoints(Cluster cluster) {
-        return cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(","));
-    }
-
-    private Shell shell(Cluster cluster) {
-        return new Shell(endpoints(cluster)).withEnvironment(s3.environment());
+    private void killBackup() {
+        backup.close();
+        stage.say("the backup has printed:%n%s", backup.printed());
+        backup = null;
     }
 
     private JsonNode json(Cluster cluster, String line) {
-        var result = shell(cluster).runLine("--timeout 60s -o json " + line);
+        var result = new Shell(cluster.endpoints())
+                .withEnvironment(s3.environment())
+                .runLine("--timeout 60s -o json " + line);
         assertThat(result.status()).as(result.err()).isZero();
-        return parse(result.out());
-    }
-
-    private static JsonNode parse(String json) {
-        try {
-            return new ObjectMapper().readTree(json);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return result.json();
     }
 }

@@ -88,8 +88,7 @@ class OperationsTableIT {
         List<Row> rows = rows();
         var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();
-        var shell = new Shell(
-                cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(",")));
+        var shell = new Shell(cluster.endpoints());
         var softly = new SoftAssertions();
         for (Row row : rows) {
             var result = shell.runLine("--timeout 30s " + row.command.replace("/backups", backups.toString()));

@@ -39,7 +39,7 @@ final class Program implements AutoCloseable {
             err = Files.createTempFile(dir, "err", "");
             var builder =
                     new ProcessBuilder(command).redirectOutput(out.toFile()).redirectError(err.toFile());
-            builder.environment().keySet().removeIf(name -> name.startsWith("AITTA_"));
+            builder.environment().keySet().removeIf(name -> name.startsWith("AITTA_") || name.startsWith("AWS_"));
             builder.environment().putAll(environment);
             process = builder.start();
         } catch (IOException e) {
@@ -75,7 +75,11 @@ final class Program implements AutoCloseable {
         return new Program(command, dir, Map.of());
     }
 
-    /** Starts any command. @param environment added to that of this process, without its {@code AITTA_} variables */
+    /**
+     * Starts any command.
+     *
+     * @param environment added to that of this process, without its {@code AITTA_} and {@code AWS_} variables
+     */
     static Program of(Path dir, List<String> command, Map<String, String> environment) {
         return new Program(command, dir, environment);
     }

@@ -54,7 +54,7 @@ class RollingUpgradeIT {
         nextRelease = Optional.of(NextRelease.build(dir));
         cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();
-        shell = new Shell(endpoints());
+        shell = new Shell(cluster.endpoints());
         run("table create load --partitions 3 --replicas 3");
         try (var clients = Load.on(cluster, "load", stage.random(), DEADLINE)) {
             load = clients;
@@ -74,7 +74,7 @@ class RollingUpgradeIT {
     private void upgradeWithTheScript() throws Exception {
         // This test restarts the nodes, instead of systemd.
         String restart = "touch " + dir + "/{}.please; until [ -e " + dir + "/{}.done ]; do sleep 0.1; done";
-        var script = script("--endpoints", endpoints(), "--restart", restart);
+        var script = script("--endpoints", cluster.endpoints(), "--restart", restart);
         try {
             for (var node : cluster.nodes()) {
                 Await.until(
@@ -206,10 +206,6 @@ class RollingUpgradeIT {
     private void begin(NodeProcess node, Optional<Path> release) {
         node.patchWith(release);
         cluster.begin(node);
-    }
-
-    private String endpoints() {
-        return cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(","));
     }
 
     private String run(String line) {

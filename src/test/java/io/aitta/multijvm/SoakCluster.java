@@ -28,7 +28,7 @@ import java.util.concurrent.atomic.AtomicReference;
  * The real nodes of a {@link Soak}, and its rounds. In a round, a {@link Load} uses a new table while replicas move and
  * {@link RandomFaults} strike. Its history is then checked and dropped with the table, so the checkers' memory does not depend on
  * the length of the run. The {@link SoakApplication}s use one table for the whole run, so that leaks of a partition add up.
- * A {@link SoakBackup} follows all tables, and is checked after each round.
+ * A {@link BackupProcess} follows all tables, and is checked after each round.
  */
 final class SoakCluster implements AutoCloseable {
     /** @param rate the most operations per second */
@@ -107,8 +107,9 @@ final class SoakCluster implements AutoCloseable {
         applications.add(new SoakApplication(List.of(survivor), LASTING_TABLE, new Random(random.nextLong())));
         applications.add(new SoakApplication(cluster.nodes(), LASTING_TABLE, new Random(random.nextLong())));
         var location = directory.resolve(DATA).resolve("backup");
-        try (var backup = new SoakBackup(cluster, location, directory.resolve("logs"), TIMEOUT)) {
-            backup.awaitPresent();
+        try (var backup =
+                new BackupProcess(cluster, location.toString(), Map.of(), directory.resolve("logs"), TIMEOUT)) {
+            backup.awaitRestorable(Instant.now());
             var lastRound = Duration.ZERO;
             for (int round = 1; round == 1 || isTimeLeftFor(lastRound); round++) {
                 var begin = log.elapsed();
@@ -134,7 +135,7 @@ final class SoakCluster implements AutoCloseable {
         return log.elapsed().plus(next).compareTo(options.time()) <= 0;
     }
 
-    private void runRound(int round, SoakBackup backup) {
+    private void runRound(int round, BackupProcess backup) {
         var begin = log.elapsed();
         var cpuBefore = cpuTime();
         String table = "round-" + round;
@@ -143,7 +144,7 @@ final class SoakCluster implements AutoCloseable {
             recover();
         }
         cluster.closeClients();
-        dropTable(SoakBackup.RESTORED_TABLE);
+        dropTable(Bank.RESTORED_TABLE);
         dropTable(table);
         var sample = new AtomicReference<String>();
         // jcmd gives up if a busy node does not respond within ten seconds.
@@ -220,9 +221,9 @@ final class SoakCluster implements AutoCloseable {
         }
     }
 
-    private void verifyBackup(SoakBackup backup, String table, Instant time) {
+    private void verifyBackup(BackupProcess backup, String table, Instant time) {
         backup.drill();
-        backup.verifyBankAt(table, time, admin);
+        Bank.restore(cluster, admin, backup.location(), table, time);
         log.say("%s: the restore drill has passed, and a restore to %s has the bank's total", table, time);
     }
 

@@ -9,7 +9,6 @@ import io.aitta.backup.ContinuousBackup;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.RestorableRanges;
-import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
@@ -89,12 +88,13 @@ class TransactionsIT {
         var states = new HashSet<Map<String, String>>();
         stage.random()
                 .longs(RESTORES, range.fromMillis(), range.toMillis())
-                .forEach(millis -> states.add(restore(millis)));
+                .forEach(millis -> states.add(
+                        Bank.restore(cluster, client, location.toString(), TABLE, Instant.ofEpochMilli(millis))));
         stage.say(
                 "%d restores between %s have the right total, and %d different states", RESTORES, range, states.size());
         assertThat(states).hasSizeGreaterThan(1);
         drop(TABLE);
-        drop("restored");
+        drop(Bank.RESTORED_TABLE);
     }
 
     private void disturb(Load load) {
@@ -177,20 +177,6 @@ class TransactionsIT {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-    }
-
-    private Map<String, String> restore(long millis) {
-        var result = new Shell(cluster.node(1).endpoint().toString())
-                .runLine("--timeout 60s restore " + location + " -t " + TABLE
-                        + " --as restored --partitions 1 --overwrite" + " --until " + Instant.ofEpochMilli(millis));
-        assertThat(result.status()).as(result.err()).isZero();
-        assertThat(result.err()).doesNotContain("parts of transactions");
-        var balances = Bank.read(client.table("restored"), Bank.ACCOUNTS);
-        assertThat(balances).isNotEmpty();
-        assertThat(Bank.total(balances))
-                .as("the total at %s", Instant.ofEpochMilli(millis))
-                .isZero();
-        return balances;
     }
 
     private void drop(String table) {

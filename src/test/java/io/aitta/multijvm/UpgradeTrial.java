@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Collectors;
 
 /**
  * The program behind {@code deploy/upgrade-trial}, whose help describes the steps. Unlike {@link RollingUpgradeIT}, it
@@ -340,14 +339,10 @@ public final class UpgradeTrial {
 
     /** The command line of this build, which runs in this process. */
     private Shell shell() {
-        return new Shell(endpoints()).withEnvironment(environment());
+        return new Shell(cluster.endpoints()).withEnvironment(environment());
     }
 
     private Map<String, String> environment() {
-        return Map.of("AITTA_ENDPOINTS", endpoints(), "AITTA_TOKEN_FILE", adminTokenFile.toString());
-    }
-
-    private String endpoints() {
-        return cluster.nodes().stream().map(node -> node.endpoint().toString()).collect(Collectors.joining(","));
+        return Map.of("AITTA_ENDPOINTS", cluster.endpoints(), "AITTA_TOKEN_FILE", adminTokenFile.toString());
     }
 }

@@ -412,6 +412,7 @@
           <forkCount>3</forkCount>
           <systemPropertyVariables>
             <aitta.slow>${aitta.slow}</aitta.slow>
+            <aitta.timing>${aitta.timing}</aitta.timing>
             <aitta.nightly>${aitta.nightly}</aitta.nightly>
             <jqwik.database>${project.build.directory}/jqwik-${surefire.forkNumber}.database</jqwik.database>
           </systemPropertyVariables>

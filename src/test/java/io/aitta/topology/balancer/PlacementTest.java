@@ -3,9 +3,11 @@ package io.aitta.topology.balancer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.aitta.CpuTime;
 import io.aitta.common.NodeId;
+import io.aitta.multijvm.Timing;
 import io.aitta.topology.balancer.Placement.Candidate;
-import java.lang.management.ManagementFactory;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -20,6 +22,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.constraints.IntRange;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class PlacementTest {
@@ -188,15 +191,11 @@ class PlacementTest {
     }
 
     @Test
+    @Tag("timing")
     void tenThousandPartitionsOverFiftyNodesArePlacedWithinASecond() {
         List<Candidate> nodes = equalNodes(50, 5);
         place(nodes, 3, 1000);
-        var threads = ManagementFactory.getThreadMXBean();
-        long begin = threads.getCurrentThreadCpuTime();
-        place(nodes, 3, 10_000);
-        assertThat((threads.getCurrentThreadCpuTime() - begin) / 1_000_000)
-                .as("milliseconds of CPU time")
-                .isLessThan(1000);
+        assertThat(CpuTime.of(() -> place(nodes, 3, 10_000))).isLessThan(Timing.allowed(Duration.ofSeconds(1)));
     }
 
     @Provide

@@ -2,9 +2,11 @@ package io.aitta.topology.balancer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.multijvm.Timing;
 import io.aitta.topology.Topology;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -16,7 +18,10 @@ import org.junit.jupiter.api.Test;
  * also depends on other work on the machine.
  */
 @Tag("slow")
+@Tag("timing")
 class PlannerTimingTest {
+    private static final long LIMIT_MILLIS =
+            Timing.allowed(Duration.ofSeconds(1)).toMillis();
     private static final int RUNS = 3;
     private static final int PARTITIONS = 250;
     private static final List<String> TABLES =
@@ -27,17 +32,17 @@ class PlannerTimingTest {
     void tenThousandPartitionsOverFiftyNodesArePlannedWithinASecond() {
         PlanWorld joinedInOneZone = joined(1);
         PlanWorld joined = joined(5);
-        assertThat(cpuMillis("nothing to do", large(5))).isLessThan(1_000);
-        assertThat(cpuMillis("balance to be looked at", balanceDue(large(5)))).isLessThan(1_000);
-        assertThat(cpuMillis("two nodes joined", joined)).isLessThan(1_000);
+        assertThat(cpuMillis("nothing to do", large(5))).isLessThan(LIMIT_MILLIS);
+        assertThat(cpuMillis("balance to be looked at", balanceDue(large(5)))).isLessThan(LIMIT_MILLIS);
+        assertThat(cpuMillis("two nodes joined", joined)).isLessThan(LIMIT_MILLIS);
         assertThat(cpuMillis("two nodes joined, all in one zone", joinedInOneZone))
-                .isLessThan(1_000);
-        assertThat(cpuMillis("one node lost", large(5).lost("n07"))).isLessThan(1_000);
+                .isLessThan(LIMIT_MILLIS);
+        assertThat(cpuMillis("one node lost", large(5).lost("n07"))).isLessThan(LIMIT_MILLIS);
         assertThat(cpuMillis("one node lost and balance due", balanceDue(large(5).lost("n07"))))
-                .isLessThan(1_000);
+                .isLessThan(LIMIT_MILLIS);
         assertThat(joined.planned()).as("nearly all at once").hasSizeBetween(1_100, 1_154);
         assertThat(cpuMillis("five nodes joined the learners' zone", joinedLearners()))
-                .isLessThan(1_000);
+                .isLessThan(LIMIT_MILLIS);
     }
 
     private static PlanWorld large(int zones) {

@@ -34,7 +34,10 @@ final class SoakSimulators implements AutoCloseable {
         }
     }
 
-    /** Each begins at {@link io.aitta.Tier#firstSeed}, or has a property of its own for its seed. */
+    /**
+     * Each begins at {@link io.aitta.Tier#firstSeed}, or has a property of its own for its seed. None may need a program
+     * that only {@code .ci/run} installs, because a skipped simulator fails the run.
+     */
     private static final List<Simulator> ALL = List.of(
             new Simulator("sim.SimulationTest", "allInvariantsHoldForEverySeed"),
             new Simulator("sim.ClusterSimulationTest", "theClusterConvergesToThePlanWithoutLosingData"),
@@ -49,7 +52,6 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("kv.TurnSimulationTest", "everyHistoryIsStrictlySerializable"),
             new Simulator("backup.BackupSimulationTest", "aRestoreIsExactOrFailsWithAdviceThatWorks"),
             new Simulator("backup.CutSimulationTest", "noRestoreAndNoExportHasHalfATransaction"),
-            new Simulator("transfer.redis.ExportSimulationTest", "anExportIsExactOrFailsWithAdviceThatWorks"),
             new Simulator("storage.rocksdb.RowCacheTest", "readersAndRocksDbAgreeWithAModel"),
             new Simulator("storage.journal.SegmentFaultsTest", "theLogAgreesWithItsModelForManySeeds"),
             new Simulator("topology.membership.SeedElectionTest", "oneClusterFormsForAnyStartOrderAndDelays"),

@@ -44,6 +44,7 @@ final class ShellQueue {
 
     private int waits;
     private int poppedInQuiet;
+    private long lastPopNanos;
     private boolean isStopped;
 
     ShellQueue(ShellNode producer, List<ShellNode> nodes, ShellWorld world) {
@@ -61,6 +62,11 @@ final class ShellQueue {
     /** Stops the producer. The consumer then empties the list. */
     void stop() {
         isStopped = true;
+    }
+
+    /** Whether the consumer is still working through a backlog. A consumer that is stuck does not count. */
+    boolean isDraining() {
+        return popped.size() < pushers.size() && world.time.nanos() - lastPopNanos < DEADLINE;
     }
 
     private Write write(ShellNode node, Object... command) {
@@ -152,6 +158,7 @@ final class ShellQueue {
                 throw world.failed("a wait for " + key + " ended with " + done.decode());
             }
             popped.add(Integer.parseInt(texts.get(1).trim()));
+            lastPopNanos = world.time.nanos();
             poppedInQuiet += world.isQuiet() ? 1 : 0;
         }
         world.time.after(world.random.nextLong(2 * MILLI), this::consume);

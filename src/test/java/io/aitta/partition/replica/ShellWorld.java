@@ -137,6 +137,9 @@ final class ShellWorld implements AutoCloseable {
         banks.forEach(ShellBank::stop);
         until(TROUBLE + RECOVERY + 2 * QUIET_PHASE);
         clients.forEach(ShellClient::checkAllResponded);
+        while (queues.stream().anyMatch(ShellQueue::isDraining)) {
+            until(time.nanos() + QUIET_PHASE);
+        }
         queues.forEach(ShellQueue::check);
         banks.forEach(ShellBank::check);
         topology.groups().forEach(this::checkReplicasAreEqual);

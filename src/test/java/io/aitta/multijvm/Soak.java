@@ -29,7 +29,7 @@ import picocli.CommandLine.Spec;
                     + " rounds cannot judge growth, and fails.%n"
         },
         footer = {
-            "%nBeside other work, with less than one core:",
+            "%nA lighter run, which takes a little more than one core:",
             "  deploy/soak --time 45m --rate 40 --round 90s --faults 1 --simulators 5",
             "%nEnvironment:",
             "  TMPDIR   where the run's directory is created. The logs and samples.csv stay there, and",

@@ -35,6 +35,13 @@ import java.util.stream.Stream;
  * node has its own loopback address, with free ports on it. {@link Stage} creates clusters and cleans up after them.
  */
 final class Cluster implements AutoCloseable {
+    /**
+     * What a start of all nodes may take beyond the two minutes of a single node. Under load and beside another cluster,
+     * two cores have needed 210 s: the first node responded so late that a second one began the cluster too, and the two
+     * parts had to merge by a restart.
+     */
+    private static final Duration FULL_START_DELAY = Duration.ofMinutes(3);
+
     static final Duration READY_LIMIT = Duration.ofSeconds(120);
 
     private static final Metadata.Key<String> AUTHORIZATION =
@@ -313,6 +320,10 @@ final class Cluster implements AutoCloseable {
     /** Returns when all nodes are ready. */
     Cluster start() {
         nodes.forEach(this::begin);
+        Await.isSo(
+                FULL_START_DELAY,
+                () -> !nodes.stream().allMatch(NodeProcess::isAlive)
+                        || nodes.stream().allMatch(NodeProcess::isReady));
         awaitReady(nodes);
         return this;
     }

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * All nodes lose power at once, with the default journal on real file systems. Unlike {@code kill -9} alone, this discards the
  * page cache, so it fails if a write is acknowledged before its fsync.
  */
-@Timeout(360)
+@Timeout(600)
 class PowerCutIT {
     @RegisterExtension
     final Stage stage = new Stage();

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * adds a pair of documents in each transaction, together with a document that expires at once, and then searches.
  */
 @Tag("nightly")
-@Timeout(400)
+@Timeout(600)
 class SearchFaultsIT {
 
     private static final Duration LIMIT = Duration.ofSeconds(90);

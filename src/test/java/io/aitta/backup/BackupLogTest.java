@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -198,7 +199,7 @@ class BackupLogTest {
     }
 
     @Test
-    void aMergeDuringAListingIsNotTakenForALoss() throws IOException {
+    void aMergeDuringAListingIsNotTakenForALoss() throws Exception {
         var storage = new DirectoryStorage(root);
         var writer = new FutureTask<Void>(() -> {
             log.append(batch(9));
@@ -214,6 +215,7 @@ class BackupLogTest {
         var listing = new BackupLog((BackupStorage) Proxy.newProxyInstance(
                         getClass().getClassLoader(), new Class<?>[] {BackupStorage.class}, writesAfterTheFirstCall))
                 .list();
+        writer.get(0, TimeUnit.SECONDS);
         assertThat(listing.merged()).containsOnlyKeys(1L, 4L, 7L);
         assertThat(listing.hasLostItsEnd()).isFalse();
     }

@@ -186,6 +186,15 @@ class RedisDifferentialTest {
                 """);
     }
 
+    /** Redis cannot be the reference here; see {@link #withOverflowAsOnX86}. */
+    @Test
+    void aScriptsNumberBeyondTheRangeOfIntegersKeepsItsSign() {
+        try (var aitta = SplitRedis.connect(node, SplitRedis.create(node))) {
+            assertThat(aitta.call("eval", "return {2^63, 1/0, -1e30, 0/0}", "0"))
+                    .isEqualTo(List.of(Long.MAX_VALUE, Long.MAX_VALUE, Long.MIN_VALUE, 0L));
+        }
+    }
+
     /** Strings grow and shrink across the size above which they are chunked, and have gaps. */
     @Test
     void commandsOnLargeStringsMatchRedis() {
@@ -306,7 +315,21 @@ class RedisDifferentialTest {
         }
         return IntStream.range(0, lines.size())
                 .mapToObj(i -> normalized(lines.get(i), replies.get(i)))
+                .map(reply -> form == Form.SCRIPTS ? withOverflowAsOnX86(reply) : reply)
                 .toList();
+    }
+
+    /**
+     * Lua rounds the largest integers up to 2^63, and C leaves the conversion of that number to a reply undefined. Redis
+     * gets the lowest integer on x86, and the highest on ARM.
+     */
+    private static Object withOverflowAsOnX86(Object reply) {
+        if (reply instanceof List<?> elements) {
+            return elements.stream()
+                    .map(RedisDifferentialTest::withOverflowAsOnX86)
+                    .toList();
+        }
+        return Long.valueOf(Long.MAX_VALUE).equals(reply) ? Long.valueOf(Long.MIN_VALUE) : reply;
     }
 
     /** For large collections, which get fewer seeds. */

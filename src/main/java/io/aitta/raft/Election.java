@@ -124,6 +124,12 @@ final class Election {
         if (raft.isKnownPrimary(from)) {
             // The primary is asking for votes, so it must have restarted and lost its role.
             raft.losePrimary(now);
+        } else if (raft.knownPrimary().isPresent() && preVote.lastTerm().isNewerThan(state.term())) {
+            // An entry of a newer term proves that the known primary, which may be this replica, has had a successor.
+            // Nobody else may be left to say so: the replicas that this one knows may have moved to other nodes. A
+            // newer term alone proves nothing, because the sender may be a failed candidate that has left the group.
+            raft.becomeSecondary(Optional.empty());
+            schedule(now);
         }
         boolean granted = preVote.term().compareTo(state.term()) >= 0
                 && !raft.isPrimary()

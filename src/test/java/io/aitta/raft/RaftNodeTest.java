@@ -255,6 +255,54 @@ class RaftNodeTest {
         assertThat(bench.state.membership()).isEqualTo(ABC);
     }
 
+    // ---- a voter that has missed an election --------------------------------------------------------------------
+
+    /** A's node is still reachable, but its replica was moved away, so nothing ever tells B that A has lost its role. */
+    @Test
+    void aVoterThatMissedAnElectionGrantsAPreVoteOfTheNewerTerm() {
+        var bench = Bench.secondary(B);
+        bench.pass(2_000);
+        bench.hear(C, new PeerMessage.PreVote(term(1), index(9), term(1)));
+        assertThat(bench.last(PeerMessage.PreVoteReply.class, C).orElseThrow().granted())
+                .isFalse();
+        bench.hear(C, new PeerMessage.PreVote(term(2), index(9), term(2)));
+        assertThat(bench.last(PeerMessage.PreVoteReply.class, C).orElseThrow().granted())
+                .isTrue();
+    }
+
+    /** The replica of C has moved to D, which A does not know, and the primary of term 2 is lost. */
+    @Test
+    void aPrimaryThatMissedAnElectionStepsDownForAVoterThatItDoesNotKnow() {
+        var bench = Bench.primary();
+        bench.pass(2_000);
+        bench.hear(Bench.D, new PeerMessage.PreVote(term(2), index(9), term(2)));
+        assertThat(bench.status().role()).isEqualTo(Status.Role.SECONDARY);
+        assertThat(bench.last(PeerMessage.PreVoteReply.class, Bench.D)
+                        .orElseThrow()
+                        .granted())
+                .isTrue();
+        assertThat(bench.raft.wakeAtNanos()).isNotEqualTo(Long.MAX_VALUE);
+    }
+
+    @Test
+    void aFailedCandidateThatHasLeftTheGroupDoesNotDeposeThePrimary() {
+        for (var bench : List.of(Bench.primary(), Bench.secondary(B))) {
+            bench.pass(2_000);
+            bench.hear(Bench.D, new PeerMessage.PreVote(term(2), index(1), term(1)));
+            assertThat(bench.raft.knownPrimary()).contains(A);
+        }
+    }
+
+    @Test
+    void aPreVoteOfANewerTermDoesNotEndALeasePromise() {
+        var bench = Bench.secondary(B);
+        bench.hear(C, new PeerMessage.PreVote(term(2), index(9), term(2)));
+        bench.hear(C, new PeerMessage.RequestVote(term(3), index(9), term(2), false));
+        assertThat(bench.last(PeerMessage.PreVoteReply.class, C).orElseThrow().granted())
+                .isFalse();
+        assertThat(bench.last(PeerMessage.VoteReply.class, C)).contains(new PeerMessage.VoteReply(term(1), false));
+    }
+
     // ---- replicas without data ----------------------------------------------------------------------------------
 
     @Test

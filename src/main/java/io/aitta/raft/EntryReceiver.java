@@ -22,8 +22,7 @@ final class EntryReceiver {
     }
 
     void onAppend(NodeId from, PeerMessage.Append append, Ready ready, long now) {
-        boolean lacksAcknowledged =
-                rules.isDiskRestored(state.term(), state.log().lastIndex(), append.term(), append.acknowledged());
+        boolean lacksAcknowledged = rules.isDiskRestored(state.term(), state.log(), append);
         if (!raft.followSender(from, append.term(), append.leaseNanos(), ready, now)) {
             return;
         }

@@ -57,11 +57,17 @@ public class SafetyRules {
 
     /**
      * Detects a disk that was restored to an earlier state: the primary says that this replica has acknowledged more
-     * than its log has, or that it has acknowledged entries in a term that it has never seen. Such a replica could help
-     * to elect a primary that lacks acknowledged entries.
+     * than its log has, or entries in a term that it has never seen, or an entry in whose place its log has an entry of
+     * another term. Such a replica could help to elect a primary that lacks acknowledged entries.
      */
-    protected boolean isDiskRestored(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
-        return acknowledged.isAfter(LogIndex.ZERO) && (term.isNewerThan(ownTerm) || acknowledged.isAfter(last));
+    protected boolean isDiskRestored(Term ownTerm, RaftLog log, PeerMessage.Append append) {
+        var acknowledged = append.acknowledged();
+        var previous = append.previousIndex();
+        boolean hasAnotherEntry = !previous.isAfter(acknowledged)
+                && log.covers(previous)
+                && !log.termAt(previous).equals(append.previousTerm());
+        return acknowledged.isAfter(LogIndex.ZERO)
+                && (append.term().isNewerThan(ownTerm) || acknowledged.isAfter(log.lastIndex()) || hasAnotherEntry);
     }
 
     /**

@@ -18,9 +18,9 @@
  *   <li><b>New replicas</b> begin as learners, with a snapshot transfer. They do not vote until the transfer completes,
  *       because the node may have lost data that it once acknowledged. Voters change one at a time.
  *   <li><b>Disks that were restored</b> from a volume snapshot lack entries that the replica has acknowledged. The
- *       primary's messages tell the replica up to which index it has acknowledged the log. If its log is shorter, the
- *       replica loses its vote until it has caught up. This cannot be detected if all replicas that remember the
- *       acknowledgements are gone or restored too.
+ *       primary's messages tell the replica up to which index it has acknowledged the log. If its log is shorter or has
+ *       other entries, the replica loses its vote until it has caught up. This cannot be detected if all replicas that
+ *       remember the acknowledgements are gone or restored too.
  *   <li><b>Forced recovery</b> after the loss of a majority starts a new recovery epoch of terms. Messages of earlier
  *       recovery epochs are ignored, so nodes that come back cannot undo the recovery.
  *   <li><b>Catching up</b> uses the node's cache of entries, then the binlog. The log reaches back as far as the node

@@ -64,6 +64,24 @@ class DiskRestoredTest {
         assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
     }
 
+    /** The disk is from the moment when C knew of term 2, but still had uncommitted entries of term 1. */
+    @Test
+    void entriesOfAnEarlierTermInPlaceOfTheAcknowledgedOnesAlsoRevealTheRestore() {
+        var bench = Bench.secondary(C);
+        bench.hear(A, append(1, 0, 0, 5));
+        bench.hear(A, append(2, 4, 2, 1));
+        assertThat(bench.status().role()).isEqualTo(Status.Role.SECONDARY);
+        bench.hear(A, reminder(2, 4));
+        assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
+
+        // The entries of term 1 after the snapshot must not count as the acknowledged ones.
+        bench.hear(A, new PeerMessage.SnapshotOffer(term(2), 0, Bench.LEASE_NANOS, index(4), snapshotRequest(bench)));
+        bench.tell(new Input.SnapshotReady(index(2), term(1), ABC));
+        assertThat(bench.status().role()).isEqualTo(Status.Role.DISK_RESTORED);
+        bench.hear(A, append(2, 2, 1, 2));
+        assertThat(bench.status().role()).isEqualTo(Status.Role.SECONDARY);
+    }
+
     @Test
     void theLossOfTheVoteSurvivesARestart() {
         var bench = restored();

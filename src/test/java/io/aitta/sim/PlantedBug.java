@@ -3,6 +3,7 @@ package io.aitta.sim;
 import io.aitta.common.NodeId;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
+import io.aitta.raft.PeerMessage;
 import io.aitta.raft.RaftLog;
 import io.aitta.raft.SafetyRules;
 import io.aitta.raft.Term;
@@ -78,7 +79,7 @@ enum PlantedBug {
 
     COUNT_ON_A_RESTORED_DISK(new Rules0() {
         @Override
-        protected boolean isDiskRestored(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
+        protected boolean isDiskRestored(Term ownTerm, RaftLog log, PeerMessage.Append append) {
             return false;
         }
     }),

@@ -24,6 +24,8 @@ final class SnapshotReceiver {
     private boolean diverged;
     /** The term of the primary from which a snapshot was last fetched. */
     private Term fetchTerm = Term.ZERO;
+    /** The term of the primary whose snapshot was last installed. The committed entries agree with that primary's log. */
+    private Term installedTerm = Term.ZERO;
     /**
      * The minimum index of a snapshot that a replica without data may install. An older snapshot may lack entries that
      * were committed before the primary knew that this replica has no data. Empty until an offer shows that the primary
@@ -79,8 +81,10 @@ final class SnapshotReceiver {
 
     /** Responds to an offer from the current primary, and fetches the snapshot if needed. */
     void onOffer(NodeId from, PeerMessage.SnapshotOffer offer, LogIndex commit, Ready ready) {
-        // If our commit index is from an earlier recovery epoch, the logs may or may not agree up to it.
-        diverged |= isOfEarlierRecoveryEpoch(commit, offer.term());
+        // If our commit index is from an earlier recovery epoch, the logs may or may not agree up to it. This
+        // primary's own snapshot ends in such an epoch too, as long as it needs this replica to commit its first entry.
+        diverged |=
+                isOfEarlierRecoveryEpoch(commit, offer.term()) && !offer.term().equals(installedTerm);
         boolean agrees = !needsSnapshot();
         boolean isResponse = agrees || offer.snapshotRequest() == requestId;
         if ((state.isBlank() || isDiskRestored()) && isResponse && minIndex.isEmpty()) {
@@ -131,6 +135,7 @@ final class SnapshotReceiver {
     }
 
     void onInstalled() {
+        installedTerm = fetchTerm;
         diverged = false;
         minIndex = Optional.empty();
         requestId = 0;

@@ -280,6 +280,23 @@ class ForcedRecoveryTest {
                 .isFalse();
     }
 
+    /** The primary may miss or ignore the reply to the installation, and commits nothing new without this survivor. */
+    @Test
+    void aSurvivorAcceptsARepeatedOfferAfterASnapshotOfTheEarlierRecoveryEpoch() {
+        var second = Bench.blank(B);
+        second.tell(new Input.Bootstrap(FIVE));
+        second.hear(C, append(1, 0, 0, 3));
+        var offer = Bench.offer(term(1).inNextRecoveryEpoch(term(1)).next(), 10);
+        second.hear(A, offer);
+        second.tell(new Input.SnapshotReady(index(8), term(1), FIVE));
+        second.sent.clear();
+
+        second.hear(A, offer);
+
+        assertThat(second.last(PeerMessage.AppendReply.class, A))
+                .contains(new PeerMessage.AppendReply(offer.term(), 0, true, index(8)));
+    }
+
     @Test
     void anotherSurvivorNeedsNoSnapshotIfTheLogsAgree() {
         var first = Bench.blank(A);

@@ -74,7 +74,8 @@ final class Trouble {
     /**
      * Restores some disks to an earlier state, perhaps also the primary's. One voter that has every committed entry
      * keeps running, and no other fault happens until all restored replicas have heard of what they lack. If no running
-     * replica had the lost entries, nobody could notice the loss.
+     * replica had the lost entries, nobody could notice the loss. Nor may a deposed primary still hold its role: a
+     * replica that has forgotten the later term would follow it. docs/CONSISTENCY.md lists both exceptions.
      */
     private void putBack() {
         var members = new ArrayList<>(world.lastCommitted().all().stream()
@@ -84,6 +85,10 @@ final class Trouble {
         Collections.shuffle(members, new Random(world.random.nextLong()));
         var witness = members.stream().filter(this::remembersAll).findFirst();
         if (witness.isEmpty()) {
+            return;
+        }
+        var term = witness.get().termOnDisk();
+        if (world.everybody().stream().anyMatch(other -> other.isPrimary() && term.isNewerThan(other.termOnDisk()))) {
             return;
         }
         members.remove(witness.get());

@@ -52,6 +52,7 @@ import java.util.stream.IntStream;
 final class ClusterSimulation {
     static final int NODES = 5;
     private static final long TROUBLE_NANOS = 25_000 * Plan.MS;
+    private static final long MAX_DELAY_NANOS = 200 * Plan.MS;
     private static final long MAX_SNAPSHOT_NANOS = 1_500 * Plan.MS;
     /** The maximum time without progress: until another move begins, or everything is done. */
     private static final long TIMEOUT_NANOS = 60_000 * Plan.MS;
@@ -234,7 +235,10 @@ final class ClusterSimulation {
         cutOff.clear();
         nodes.values().forEach(SimNode::resume);
         nodes.values().forEach(SimNode::restart);
-        submit(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(false), Set.of()));
+        // A command to pause may still be on its way, and must not arrive last.
+        scheduler.after(
+                MAX_DELAY_NANOS,
+                () -> submit(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(false), Set.of())));
         converge();
         movesDone = topology.moves().begun();
     }
@@ -324,7 +328,7 @@ final class ClusterSimulation {
 
     private long delay() {
         boolean isLate = troubled && random.nextInt(50) == 0;
-        return random.nextLong(Plan.MS / 10, isLate ? 200 * Plan.MS : 2 * Plan.MS);
+        return random.nextLong(Plan.MS / 10, isLate ? MAX_DELAY_NANOS : 2 * Plan.MS);
     }
 
     void send(SimMember from, NodeId to, PeerMessage message) {

@@ -142,7 +142,9 @@ final class PrimaryRole {
     /** Whether a learner can be promoted: it knows that it is a member, and is close enough not to hold up commits. */
     private boolean isCaughtUp(NodeId node) {
         var peer = peers.get(node);
-        return peer != null && peer.match.compareTo(log.membershipIndex()) >= 0 && isNear(peer);
+        // A group that a split has created has its learners from the start, so its membership is at index 0.
+        var needed = LogIndex.max(log.membershipIndex(), LogIndex.ZERO.next());
+        return peer != null && peer.match.compareTo(needed) >= 0 && isNear(peer);
     }
 
     /**
@@ -411,8 +413,9 @@ final class PrimaryRole {
         advanceCommit(ready, now);
         replicateTo(peer, List.of(), ready.early(), ready, now);
         if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading) {
-            boolean waiting =
-                    log.lastIndex().isAfter(peer.match) || raft.commit().isAfter(peer.commitKnown);
+            boolean waiting = log.lastIndex().isAfter(peer.match)
+                    || raft.commit().isAfter(peer.commitKnown)
+                    || peer.isProbeDelayed();
             peer.retryAt = waiting ? now + peer.responseTimeout(config.retransmitNanos()) : NEVER;
         }
         if (peer.needsCommitIndex(raft.commit())) {

@@ -175,6 +175,11 @@ final class Progress {
                         && inFlightBytes < (long) MAX_FULL_MESSAGES * config.maxAppendBytes();
     }
 
+    /** Whether the peer is sent no entries until {@link #retryAt}, which must then be set even if it lacks none yet. */
+    boolean isProbeDelayed() {
+        return isProbeDelayed;
+    }
+
     /** Whether a peer that is far behind may be sent another message from the binlog. */
     boolean hasCapacityToCatchUp() {
         return inFlight.size() < (int) catchUpMessages;

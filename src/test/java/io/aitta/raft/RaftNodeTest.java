@@ -439,6 +439,44 @@ class RaftNodeTest {
         assertThat(bench.status().membership().isVoter(D)).isTrue();
     }
 
+    /** A split creates a group with the learners of its parent. */
+    @Test
+    void anInitialLearnerIsPromotedOnlyWhenItHasAnEntry() {
+        var bench = Bench.blank(A);
+        bench.tell(new Input.Bootstrap(ABC.withLearner(D)));
+        bench.tell(new Input.WakeUp());
+        bench.hear(B, new PeerMessage.PreVoteReply(Term.ZERO, true, Term.ZERO, LogIndex.ZERO));
+        bench.hear(B, new PeerMessage.VoteReply(term(1), true));
+        bench.acknowledge(B, 1);
+        bench.tell(new Input.ChangeMembership(new Input.Change.Promote(D)));
+        assertThat(bench.status().membership().isVoter(D)).isFalse();
+        bench.acknowledge(D, 1);
+        bench.tell(new Input.ChangeMembership(new Input.Change.Promote(D)));
+        assertThat(bench.status().membership().isVoter(D)).isTrue();
+    }
+
+    @Test
+    void lateRejectionsByAPeerThatLacksNothingDoNotStopItsReplication() {
+        var bench = Bench.primary();
+        bench.acknowledge(C, 1);
+        bench.pass(bench.wakesIn());
+        bench.tell(new Input.WakeUp());
+        bench.acknowledge(B, 1);
+        bench.acknowledge(C, 1);
+        var late = new PeerMessage.AppendReply(term(1), 0, false, index(1));
+        bench.hear(C, late);
+        bench.hear(C, late);
+
+        bench.tell(new Input.Propose(new byte[1]));
+        bench.acknowledge(B, 2);
+        bench.pass(1_000);
+        bench.tell(new Input.WakeUp());
+
+        assertThat(bench.last(PeerMessage.Append.class, C).orElseThrow().entries())
+                .extracting(Entry::index)
+                .containsExactly(index(2));
+    }
+
     @Test
     void aTransferToALaggingVoterIsDeclined() {
         var bench = Bench.primary();

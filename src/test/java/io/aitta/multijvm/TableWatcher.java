@@ -97,7 +97,7 @@ final class TableWatcher {
 
     /** Must be called after the last write. Cancels the watch. */
     void verify(Told told) {
-        Await.isSo(
+        boolean hasCaughtUp = Await.isSo(
                 CAUGHT_UP_LIMIT, () -> missing(told).isEmpty() && differences().isEmpty());
         synchronized (this) {
             assertThat(end).as("why the watch ended by itself").isNull();
@@ -106,9 +106,12 @@ final class TableWatcher {
         assertThat(missing(told))
                 .as("what clients were told, and the watch was not")
                 .isEmpty();
-        assertThat(differences())
-                .as("what the watch told against what there is")
-                .isEmpty();
+        // Do not scan again after a match: a key could expire between the new scan and the comparison.
+        if (!hasCaughtUp) {
+            assertThat(differences())
+                    .as("what the watch told against what there is")
+                    .isEmpty();
+        }
         feed.close();
     }
 

@@ -354,7 +354,8 @@ record ReplicaService(
 
     /**
      * Returns the replicas to recover from, after checking that they have data: a recovery discards the data of all
-     * other replicas.
+     * other replicas. Several survivors must have equal logs, because the first survivor that starts the new recovery
+     * epoch can win the election, whatever the other survivors have stored.
      *
      * @param named the survivors that the administrator has named; if empty, the best replica is chosen
      */
@@ -377,7 +378,21 @@ record ReplicaService(
                                 + " has the newest log");
             }
         }
+        if (haveDifferentLogs(named, partition, reports)) {
+            throw ApiException.of(
+                    ErrorReason.BAD_OPTION,
+                    "the named survivors have different logs, and an older log could replace a newer one; name only"
+                            + " one survivor, or none to continue with node " + best + ", which has the newest log");
+        }
         return named.isEmpty() ? List.of(best) : named;
+    }
+
+    private static boolean haveDifferentLogs(
+            List<NodeId> nodes, PartitionInfo partition, LiveStateCollector.Reports reports) {
+        var ends = nodes.stream()
+                .flatMap(node -> reports.replica(partition.id(), node).stream())
+                .map(report -> List.of(report.getLastTerm(), report.getState().getLogIndex()));
+        return ends.distinct().count() > 1;
     }
 
     /** Whether a replica has usable data. It does not if it has failed, or is still waiting for its first snapshot. */

@@ -133,7 +133,8 @@ final class PartitionCommand extends CommandGroup {
         @Option(
                 names = "--survivor",
                 paramLabel = "NODE",
-                description = "A node whose replica survives. Can be repeated (default: the one with the longest log).")
+                description = "A node whose replica survives. Can be repeated for replicas with equal logs"
+                        + " (default: the one with the longest log).")
         private List<String> survivors = List.of();
 
         @Option(names = "--yes-i-accept-loss", description = "Do not ask for confirmations; for scripts.")

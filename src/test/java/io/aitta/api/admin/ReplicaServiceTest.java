@@ -419,6 +419,26 @@ class ReplicaServiceTest {
     }
 
     @Test
+    void severalSurvivorsMustHaveEqualLogs() {
+        var request = RecoverPartitionRequest.newBuilder()
+                .setTable("users")
+                .addAllSurvivors(List.of("n002", "n003"))
+                .setAcceptLoss(true)
+                .build();
+        holds("n003", replica(Role.ROLE_SECONDARY, 7, 95));
+        for (var older : List.of(replica(Role.ROLE_SECONDARY, 7, 94), replica(Role.ROLE_SECONDARY, 6, 95))) {
+            holds("n002", older);
+            var rejected = rejection(() -> replicas.recoverPartition(request, soon()));
+            assertThat(rejected.reason()).isEqualTo(ErrorReason.BAD_OPTION);
+            assertThat(rejected).hasMessageContaining("node n003, which has the newest log");
+        }
+        assertThat(submitted).isEmpty();
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 95));
+        done(replicas.recoverPartition(request, soon()));
+        assertThat(submitted).containsExactly(AdminRequests.recoverPartition("users", 0, List.of(N2, N3)));
+    }
+
+    @Test
     void aPartitionWhosePrimaryHasAMajorityIsNotRecovered() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));

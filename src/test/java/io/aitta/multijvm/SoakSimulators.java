@@ -64,7 +64,10 @@ final class SoakSimulators implements AutoCloseable {
             new Simulator("search.query.SearchModelTest", "*"),
             new Simulator("topology.balancer.PlannerPropertyTest", "*"));
 
-    /** Each takes seconds on an idle machine. */
+    /**
+     * Beside busy nodes on two cores, a simulator may get less than a tenth of a core. So each must need well under a
+     * minute of CPU time, and {@code ShellSimulationTest} runs only one of its four worlds.
+     */
     private static final Duration TIMEOUT = Duration.ofMinutes(15);
 
     private final Path directory;
@@ -110,7 +113,7 @@ final class SoakSimulators implements AutoCloseable {
     private Duration run(Simulator simulator, int seed) throws IOException, InterruptedException {
         var scratch = Files.createDirectories(directory.resolve("scratch"));
         var output = directory.resolve(seed + ".log");
-        var seeds = List.of("-Daitta.seeds.first=" + seed, "-Daitta.scale.seed=" + seed);
+        var seeds = List.of("-Daitta.seeds.first=" + seed, "-Daitta.scale.seed=" + seed, "-Daitta.shell.seeds=1");
         var process = new ProcessBuilder(command(simulator, seeds, scratch))
                 .directory(scratch.toFile())
                 .redirectErrorStream(true)
@@ -118,19 +121,23 @@ final class SoakSimulators implements AutoCloseable {
                 .start();
         try {
             var cpuTime = Duration.ZERO;
-            long end = System.nanoTime() + TIMEOUT.toNanos();
+            long begin = System.nanoTime();
+            long end = begin + TIMEOUT.toNanos();
             while (!process.waitFor(500, TimeUnit.MILLISECONDS) && System.nanoTime() - end < 0) {
                 cpuTime = process.info().totalCpuDuration().orElse(cpuTime);
             }
             boolean hasExited = !process.isAlive();
+            String times = "%d s, with %d s of CPU time"
+                    .formatted(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begin), cpuTime.toSeconds());
             if (hasExited && process.exitValue() == 0) {
-                log.say("%s has passed from seed %d", simulator.name(), seed);
+                log.say("%s has passed from seed %d in %s", simulator.name(), seed, times);
                 Files.delete(output);
             } else {
-                log.fail("%s %s; see %s. Repeat it with: mvn test -Pslow -Dtest='%s' %s"
+                log.fail("%s %s after %s; see %s. Repeat it with: mvn test -Pslow -Dtest='%s' %s"
                         .formatted(
                                 simulator.name(),
-                                hasExited ? "has failed" : "hangs",
+                                hasExited ? "has failed" : "has not finished",
+                                times,
                                 output,
                                 simulator.name(),
                                 String.join(" ", seeds)));

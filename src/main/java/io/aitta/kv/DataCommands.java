@@ -162,6 +162,16 @@ public final class DataCommands {
         return request.getTransaction() || request.getCommandsCount() == 1;
     }
 
+    /** Gives a request the seed of its random choices. The node that receives the request draws the seed, once. */
+    public static RedisRequest.Builder withSeed(RedisRequest.Builder request, long seed) {
+        return request.setSeed((int) seed).setSeedHigh((int) (seed >>> Integer.SIZE));
+    }
+
+    /** See {@link #withSeed}; 0 if the request has no seed. */
+    public static long seedOf(RedisRequest request) {
+        return (long) request.getSeedHigh() << Integer.SIZE | Integer.toUnsignedLong(request.getSeed());
+    }
+
     /** Whether a request can make the data larger. */
     public static boolean adds(RedisRequest request) {
         return isComplete(request)
@@ -178,6 +188,9 @@ public final class DataCommands {
      * @throws Rejected if the request exceeds a limit. The caller must then undo the request's writes
      */
     public static RedisReply run(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer) throws Rejected {
+        if (seedOf(request) != 0) {
+            keys.seedRandom(seedOf(request));
+        }
         try {
             return runCommands(request, keys, packer);
         } catch (RedisException limit) {

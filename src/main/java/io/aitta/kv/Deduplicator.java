@@ -35,11 +35,11 @@ import java.util.Optional;
  *
  * <p>Rejections are not remembered and change nothing, so a later attempt may succeed. Not thread-safe.
  */
-final class Deduplicator {
+public final class Deduplicator {
     private final SessionTable sessions;
     private final SessionTable.Limits limits;
 
-    Deduplicator(SessionTable sessions) {
+    public Deduplicator(SessionTable sessions) {
         this.sessions = sessions;
         limits = sessions.limits();
     }
@@ -71,7 +71,7 @@ final class Deduplicator {
     }
 
     /** The rejection of an operation whose stamp belongs to another operation. */
-    static Outcome reused(SessionStamp stamp) {
+    public static Outcome reused(SessionStamp stamp) {
         return Rejected.outcome(
                 ErrorReason.SESSION_REUSED,
                 "sequence " + stamp.getSequence() + ", item " + stamp.getItem()

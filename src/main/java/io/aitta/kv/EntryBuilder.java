@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.Parser;
+import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.DecodedEntry;
@@ -9,11 +10,14 @@ import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.SessionUpdate;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.function.Supplier;
 
 /**
  * The log entry that is being filled: it collects the writes of operations, and decides what still fits. An operation
@@ -22,9 +26,9 @@ import java.util.List;
  * <p>Guarantee: the operation of an otherwise empty entry always fits. So every request makes progress, however large
  * its operations are. Not thread-safe.
  */
-final class EntryBuilder {
+public final class EntryBuilder {
     /** @param maxBytes the target size, which {@link Evaluator#evaluate(List, long, long, int)} explains */
-    record Capacity(long maxBytes, int maxOperations) {}
+    public record Capacity(long maxBytes, int maxOperations) {}
 
     /** The approximate heap size of the objects of a {@link Change}, in addition to its serialized size. */
     private static final int CHANGE_OVERHEAD = 200;
@@ -73,6 +77,46 @@ final class EntryBuilder {
         timestampMillis = keys.clockMillis();
     }
 
+    /**
+     * An entry of a table's coordinator, whose operations see the whole table as one partition. Every write reads the old
+     * row, as in a partition with collections.
+     *
+     * @param tail the state of the coordinator's own log
+     * @param rows the rows of all partitions, which use {@code claim}
+     * @param imports see {@link io.aitta.kv.space.KeySpace#followingByPartition}
+     */
+    public static EntryBuilder ofTable(
+            LogTail tail,
+            Capacity capacity,
+            MeteredRows rows,
+            WorkMemory.Claim claim,
+            LogClock clock,
+            EvaluatorSettings settings,
+            Supplier<NavigableMap<Integer, Following>> imports) {
+        var before = new LogTail(SlotRange.ALL, tail.position(), tail.revision(), true, tail.following());
+        var keys = WriteView.ofTurn(rows, before, clock, settings, imports);
+        var runner = new OperationRunner(keys, Deferral.NEVER, before.nextPosition(), false);
+        return new EntryBuilder(
+                before,
+                capacity,
+                keys,
+                claim,
+                runner,
+                new Waiters(settings.heap().pool(HeapShare.WAITERS)));
+    }
+
+    /** The revision of the last write that the entry has kept, or the revision before the entry. */
+    public long revision() {
+        return keys.revision();
+    }
+
+    /** Makes the following writes get versions above {@code revision}. Must be called between operations. */
+    public void raiseRevision(long revision) {
+        keys.begin(0);
+        keys.writes().raiseRevision(revision);
+        keys.commit();
+    }
+
     /** See {@link LogTail#position}. */
     long position() {
         return before.nextPosition();
@@ -88,7 +132,7 @@ final class EntryBuilder {
     }
 
     /** The effects that are not changes of keys can be added here. */
-    Effects.Builder effects() {
+    public Effects.Builder effects() {
         return effects;
     }
 
@@ -105,7 +149,7 @@ final class EntryBuilder {
     // ---- the current operation ----------------------------------------------------------------------------------
 
     /** See {@link OperationRunner#run}. */
-    Execution execute(Operation operation, boolean mayDefer) {
+    public Execution execute(Operation operation, boolean mayDefer) {
         var execution = runner.run(operation, mayDefer);
         if (!(execution instanceof Execution.Ran) && isEmpty()) {
             // Release the memory now, or two large operations could each hold what the other needs.
@@ -115,7 +159,7 @@ final class EntryBuilder {
     }
 
     /** A view of the changes of the current operation. */
-    List<Change> ownChanges() {
+    public List<Change> ownChanges() {
         return keys.writes().ownChanges();
     }
 
@@ -133,7 +177,7 @@ final class EntryBuilder {
         return keys.shouldYield();
     }
 
-    void rollBack() {
+    public void rollBack() {
         keys.rollBack();
     }
 
@@ -148,11 +192,11 @@ final class EntryBuilder {
     // ---- outcomes -----------------------------------------------------------------------------------------------
 
     /** Adds the outcome of an operation that has no writes, if it fits. */
-    Verdict answer(Outcome outcome) {
+    public Verdict answer(Outcome outcome) {
         return answer(outcome.toByteArray());
     }
 
-    Verdict answer(byte[] outcome) {
+    public Verdict answer(byte[] outcome) {
         return admit(outcome.length) ? new Verdict.Answered(outcome, false) : Delayed.ENTRY_FULL;
     }
 
@@ -167,7 +211,7 @@ final class EntryBuilder {
      * @param overheadBytes what the caller is going to add to the entry for this operation, apart from the outcome
      * @return whether they fit
      */
-    boolean keep(byte[] outcome, int overheadBytes) {
+    public boolean keep(byte[] outcome, int overheadBytes) {
         boolean fits = admit((long) outcome.length + overheadBytes);
         if (fits) {
             commit();
@@ -225,7 +269,7 @@ final class EntryBuilder {
         return !hasOutcomes() && !hasRemoval;
     }
 
-    boolean hasOutcomes() {
+    public boolean hasOutcomes() {
         return operations > 0 || hasDelivery;
     }
 
@@ -254,15 +298,15 @@ final class EntryBuilder {
      * @param tail the partition's state after the entry
      * @param sessions the changes of the write sessions, which are also in {@code effects}
      */
-    record Built(Effects.Builder effects, LogTail tail, List<SessionUpdate> sessions) {}
+    public record Built(Effects.Builder effects, LogTail tail, List<SessionUpdate> sessions) {}
 
     /** See {@link OperationRunner#bugs}. */
-    List<RuntimeException> bugs() {
+    public List<RuntimeException> bugs() {
         return runner.bugs();
     }
 
     /** All changes of the entry. */
-    List<Change> changes() {
+    public List<Change> changes() {
         return keys.writes().changes();
     }
 
@@ -271,7 +315,7 @@ final class EntryBuilder {
      *
      * @param endMillis the time in the log, which operations may have advanced beyond {@link #timestampMillis}
      */
-    Built build(SessionTable sessions, long endMillis) {
+    public Built build(SessionTable sessions, long endMillis) {
         runner.checkNoneIsOpen();
         Invariant.check(
                 keys.revision() >= before.revision(),

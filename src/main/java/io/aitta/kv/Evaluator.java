@@ -84,9 +84,20 @@ public final class Evaluator {
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
      * @param loading the positions of the operations whose rows are still being loaded, which are deferred without an
      *     attempt
+     * @param deadlines for each operation, when its client stops waiting, in nanoseconds on the clock of
+     *     {@link EvaluatorSettings#timeLimit}. Empty if unknown. Only a table's coordinator uses the deadlines
      */
     public record Request(
-            @Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags, Set<Integer> loading) {
+            @Nullable SessionStamp stamp,
+            List<byte[]> operations,
+            List<Integer> tags,
+            Set<Integer> loading,
+            List<Long> deadlines) {
+        public Request(
+                @Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags, Set<Integer> loading) {
+            this(stamp, operations, tags, loading, List.of());
+        }
+
         public Request(@Nullable SessionStamp stamp, List<byte[]> operations, List<Integer> tags) {
             this(stamp, operations, tags, Set.of());
         }
@@ -254,7 +265,7 @@ public final class Evaluator {
                 evaluated.responses(),
                 deliveries,
                 entry.bugs(),
-                evaluated.delayOfNext(requests.size()),
+                evaluated.delayOfNext(),
                 expiredKeysIn(entry.changes()),
                 locks.waits().takeNotices());
     }

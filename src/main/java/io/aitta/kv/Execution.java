@@ -3,7 +3,7 @@ package io.aitta.kv;
 import io.aitta.proto.record.v1.Outcome;
 
 /** The result of running an operation once. Only {@link Ran} leaves writes behind. */
-sealed interface Execution permits Execution.Ran, Execution.Failed, Delayed {
+public sealed interface Execution permits Execution.Ran, Execution.Failed, Delayed {
     /** The operation has completed. The caller must commit its writes or roll them back before the next operation. */
     record Ran(Outcome outcome) implements Execution {}
 

@@ -30,6 +30,20 @@ public final class LogClock {
         millis = loggedMillis;
     }
 
+    /** An independent clock in the same state. */
+    public LogClock copy() {
+        var copy = new LogClock(millis);
+        copy.restore(this);
+        return copy;
+    }
+
+    /** Returns to the state of a {@link #copy}. No client may have seen a time that was read since then. */
+    public void restore(LogClock earlier) {
+        millis = earlier.millis;
+        fraction = earlier.fraction;
+        firstUnreadFraction = earlier.firstUnreadFraction;
+    }
+
     void advanceToMillis(long wallMillis) {
         if (wallMillis > millis || millis - wallMillis > Evaluator.MAX_AHEAD_MILLIS) {
             begin(wallMillis);
@@ -39,6 +53,13 @@ public final class LogClock {
     public void advanceToMicros(long wallMicros) {
         advanceToMillis(millisOf(wallMicros));
         fraction = Math.max(fraction, wallMicros - millis * MICROS_PER_MILLI);
+    }
+
+    /** Like {@link #advanceToMicros}, but for the time of another clock, which never sets this clock back. */
+    public void raiseToMicros(long otherMicros) {
+        if (millisOf(otherMicros) >= millis) {
+            advanceToMicros(otherMicros);
+        }
     }
 
     private void begin(long newMillis) {
@@ -83,11 +104,11 @@ public final class LogClock {
     }
 
     /** The latest time that {@link #read} may have returned, in Unix microseconds. */
-    long shownMicros() {
+    public long shownMicros() {
         return millis * MICROS_PER_MILLI + firstUnreadFraction - 1;
     }
 
-    long millis() {
+    public long millis() {
         return millis;
     }
 

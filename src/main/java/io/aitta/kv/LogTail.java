@@ -16,12 +16,12 @@ import java.util.Optional;
  *     bits above {@link #INDEX_BITS} hold the recovery epoch, because a forced recovery can shorten the log
  * @param revision the revision of the last write. Invariant: it never decreases from one entry to the next
  */
-record LogTail(
+public record LogTail(
         SlotRange slots, long position, long revision, boolean mayHoldCollections, Optional<Following> following) {
     private static final int INDEX_BITS = 44;
 
     /** The tail of a new primary, whose store has applied the whole log. */
-    static LogTail of(ApplyStateRecord applied, long recoveryEpoch) {
+    public static LogTail of(ApplyStateRecord applied, long recoveryEpoch) {
         long epochStart = firstRevisionOf(recoveryEpoch);
         return new LogTail(
                 SlotRanges.of(applied),

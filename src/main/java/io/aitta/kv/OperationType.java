@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Protos;
@@ -108,9 +109,13 @@ record OperationType(
 
     private static void redis(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
         keys.lookups().clear();
-        outcome.setRedis(DataCommands.run(operation.getRedis(), keys, null))
+        var packer = operation.getPacksReply() ? new ReplyPacker(Operations.maxBytes(operation), keys::hold) : null;
+        outcome.setRedis(DataCommands.run(operation.getRedis(), keys, packer))
                 .setHits(keys.lookups().hits())
                 .setMisses(keys.lookups().misses());
+        if (packer != null) {
+            packer.packedBefore(outcome.getRedis()).ifPresent(outcome::setPacked);
+        }
     }
 
     /**

@@ -11,6 +11,7 @@ import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PutBack;
+import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TableSettings;
@@ -121,7 +122,7 @@ public final class Operations {
     }
 
     /** Whether an operation can make the data larger. */
-    static boolean adds(Operation operation) {
+    public static boolean adds(Operation operation) {
         return OperationType.of(operation).adds().test(operation);
     }
 
@@ -204,12 +205,22 @@ public final class Operations {
                 .toArray();
     }
 
-    static List<ByteString> keysOf(Operation operation) {
+    /** Decodes an operation; empty if the bytes are not a complete operation. */
+    public static Optional<Operation> decode(byte[] encoded) {
+        return OperationType.decode(encoded);
+    }
+
+    public static boolean hasScript(Operation operation) {
+        return operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript);
+    }
+
+    /** The keys that an operation declares, without the watched ones. */
+    public static List<ByteString> keysOf(Operation operation) {
         return OperationType.of(operation).keys().apply(operation);
     }
 
     /** See {@link KeySpace#maxBytes}. */
-    static int maxBytes(Operation operation) {
+    public static int maxBytes(Operation operation) {
         return KeySpace.maxBytes(table(operation));
     }
 
@@ -222,7 +233,7 @@ public final class Operations {
      * A checksum of the operation's keys, to recognize a session stamp that is used again for other keys. It is stored
      * in sessions, so it must never change.
      */
-    static int checksum(Operation operation) {
+    public static int checksum(Operation operation) {
         var crc = new CRC32C();
         if (operation.hasDeleteRange()) {
             addRange(

@@ -57,7 +57,7 @@ public final class Queries {
      * @param stored the key's row, expired or not
      */
     public static GetOutcome serve(GetOperation get, Optional<StoredValue> stored, long nowMillis) {
-        return serve(get, new ReadView(get.getKey(), stored, nowMillis, seedOf(get)), null);
+        return serve(get, new ReadView(get.getKey(), stored, nowMillis), null);
     }
 
     /**
@@ -83,10 +83,10 @@ public final class Queries {
         }
         try (var claim = memory.claim()) {
             var packer = get.hasRedis() && get.getMaxReplyBytes() > 0
-                    ? new ReplyPacker(get.getMaxReplyBytes(), claim)
+                    ? new ReplyPacker(get.getMaxReplyBytes(), claim::add)
                     : null;
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
-            return serve(get, new ReadView(metered, revision, nowMillis, seedOf(get)), packer);
+            return serve(get, new ReadView(metered, revision, nowMillis), packer);
         }
     }
 
@@ -96,11 +96,7 @@ public final class Queries {
      * @param nowMillis 0 to see expired keys too
      */
     public static KeySpace keys(MeteredRows rows, long revision, long nowMillis) {
-        return new ReadView(rows, revision, nowMillis, 0);
-    }
-
-    private static long seedOf(GetOperation get) {
-        return get.getRedis().getSeed();
+        return new ReadView(rows, revision, nowMillis);
     }
 
     private static GetOutcome serve(GetOperation get, KeySpace keys, @Nullable ReplyPacker packer) {
@@ -110,8 +106,8 @@ public final class Queries {
             outcome.setRedis(reply)
                     .setHits(keys.lookups().hits())
                     .setMisses(keys.lookups().misses());
-            if (packer != null && reply.getKind() != RedisReply.Kind.ERROR) {
-                packer.packed().ifPresent(outcome::setPacked);
+            if (packer != null) {
+                packer.packedBefore(reply).ifPresent(outcome::setPacked);
             }
         } else {
             keys.get(get.getKey())

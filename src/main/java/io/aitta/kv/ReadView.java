@@ -22,19 +22,16 @@ final class ReadView extends KeySpace {
     private final long revision;
     private final long nowMillis;
 
-    /**
-     * @param revision the rows include all writes up to this revision, and perhaps later ones
-     * @param seed makes the random numbers differ from those of other reads
-     */
-    ReadView(MeteredRows rows, long revision, long nowMillis, long seed) {
-        super(rows, seed);
+    /** @param revision the rows include all writes up to this revision, and perhaps later ones */
+    ReadView(MeteredRows rows, long revision, long nowMillis) {
+        super(rows, 0);
         this.revision = revision;
         this.nowMillis = nowMillis;
     }
 
     /** A view of one key whose row has been read already. Reading anything else is a bug. */
-    ReadView(ByteString key, Optional<StoredValue> row, long nowMillis, long seed) {
-        super(key, row, seed);
+    ReadView(ByteString key, Optional<StoredValue> row, long nowMillis) {
+        super(key, row);
         this.revision = 0;
         this.nowMillis = nowMillis;
     }

@@ -86,7 +86,7 @@ public final class SessionTable {
      * @param floorMillis {@link #floorMillis()} as of these rows
      * @param pool is charged for the loaded sessions
      */
-    SessionTable(RowReader rows, SlotRange slots, long floorMillis, Limits limits, HeapPool pool) {
+    public SessionTable(RowReader rows, SlotRange slots, long floorMillis, Limits limits, HeapPool pool) {
         this.limits = limits;
         this.floorMillis = floorMillis;
         cache = new SessionCache(rows, slots, limits.sessions, pool);
@@ -101,7 +101,7 @@ public final class SessionTable {
      * The floor, in Unix milliseconds: all sessions forgotten so far started before this time. 0 if no session was
      * forgotten. The caller must store it atomically with the session rows.
      */
-    long floorMillis() {
+    public long floorMillis() {
         return floorMillis;
     }
 
@@ -159,7 +159,7 @@ public final class SessionTable {
     // ---- eviction -----------------------------------------------------------------------------------------------
 
     /** Evicts the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. */
-    void evictUnused(long timestampMillis) {
+    public void evictUnused(long timestampMillis) {
         for (Session idle; (idle = cache.idleFor(MAX_UNUSED_MILLIS, timestampMillis)) != null; ) {
             evict(idle);
         }
@@ -210,7 +210,7 @@ public final class SessionTable {
     }
 
     /** Reports that the store has applied one of the {@link #takeUpdates updates}. */
-    void stored(SessionUpdate update) {
+    public void stored(SessionUpdate update) {
         cache.stored(update);
     }
 
@@ -225,13 +225,13 @@ public final class SessionTable {
     }
 
     /** See {@link SessionCache#unloadIfIdle}. */
-    void unloadIfIdle(Iterable<SessionUpdate> pending) {
+    public void unloadIfIdle(Iterable<SessionUpdate> pending) {
         checkUpdatesWereTaken();
         cache.unloadIfIdle(pending);
     }
 
     /** See {@link SessionCache#unloadIfMemoryIsShort}. */
-    void unloadIfMemoryIsShort(Iterable<SessionUpdate> pending) {
+    public void unloadIfMemoryIsShort(Iterable<SessionUpdate> pending) {
         checkUpdatesWereTaken();
         cache.unloadIfMemoryIsShort(pending);
     }
@@ -241,7 +241,7 @@ public final class SessionTable {
                 changed.isEmpty() && deletions.isEmpty(), "sessions are unloaded before their changes are in the log");
     }
 
-    void close() {
+    public void close() {
         cache.close();
     }
 }

@@ -13,7 +13,6 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -107,18 +106,35 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
     }
 
     private TimeLimit timeLimit(Operation operation, long limitNanos, int effort) {
-        boolean hasScript = operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript);
-        long granted = effort * (hasScript ? SCRIPT_NANOS : COMMAND_NANOS);
+        long granted = effort * (Operations.hasScript(operation) ? SCRIPT_NANOS : COMMAND_NANOS);
         return new TimeLimit(effort == Trial.FULL_EFFORT ? limitNanos : Math.min(limitNanos, granted), nanos);
     }
 
     private void write(Operation operation, RowReader rows, TimeLimit limit, WorkMemory memory) throws Rejected {
         try (var claim = memory.claim()) {
             var metered = MeteredRows.ofEntry(rows, SlotRanges.of(applied), limit, claim, false, Optional.empty());
-            var keys = WriteView.ofTrial(metered, applied, nowMillis, announcesExpired);
-            keys.begin(Operations.maxBytes(operation));
-            OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
+            write(operation, WriteView.ofTrial(metered, applied, new LogClock(nowMillis), announcesExpired));
         }
+    }
+
+    /**
+     * Runs the trial of a write once, for a table's coordinator.
+     *
+     * @param rows the rows and the limits of the trial, which writes to these rows
+     * @param revision the revision before the write
+     * @param clock the time of the write; the trial does not advance this clock
+     */
+    public static void run(Operation operation, MeteredRows rows, long revision, LogClock clock) {
+        var state = ApplyStateRecord.newBuilder()
+                .setRevision(revision)
+                .setMayHoldCollections(true)
+                .build();
+        attempt(() -> write(operation, WriteView.ofTrial(rows, state, clock.copy(), false)));
+    }
+
+    private static void write(Operation operation, WriteView keys) throws Rejected {
+        keys.begin(Operations.maxBytes(operation));
+        OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
     }
 
     private static Trial.End attempt(Attempt attempt) {

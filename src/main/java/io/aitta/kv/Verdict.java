@@ -1,7 +1,7 @@
 package io.aitta.kv;
 
 /** What one log entry does with one operation of a request. */
-sealed interface Verdict permits Verdict.Answered, Delayed {
+public sealed interface Verdict permits Verdict.Answered, Delayed {
     /**
      * The entry has the operation's outcome, and its writes if there are any.
      *

@@ -127,12 +127,11 @@ final class WriteView extends KeySpace {
     }
 
     /** The view for a {@link Trial}, which shares no state with the primary's evaluator. */
-    static WriteView ofTrial(MeteredRows rows, ApplyStateRecord applied, long nowMillis, boolean announcesExpired) {
+    static WriteView ofTrial(MeteredRows rows, ApplyStateRecord applied, LogClock clock, boolean announcesExpired) {
         var before =
                 new LogTail(rows.slots(), 0, applied.getRevision(), applied.getMayHoldCollections(), Optional.empty());
         var history = new RemovalHistory(0).begin(0);
-        return new WriteView(
-                rows, before, new LogClock(nowMillis), history, announcesExpired, message -> 0, true, null);
+        return new WriteView(rows, before, clock, history, announcesExpired, message -> 0, true, null);
     }
 
     // ---- the bounds of an operation ----------------------------------------------------------------------------
@@ -233,7 +232,12 @@ final class WriteView extends KeySpace {
                 .setValue(value)
                 .setExpiresAtMillis(expiresAtMillis);
         if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
-            row(key).ifPresent(old -> overwrite(old, change));
+            row(key).ifPresent(old -> {
+                // Otherwise an MSET would work only for as long as it is blind: without collections, and before a
+                // split.
+                rows().exemptFromReadLimit(old.getValue().size());
+                overwrite(old, change);
+            });
         }
         if (value.size() > Chunks.MAX_UNCHUNKED) {
             change.setFieldCount(Chunks.count(value.size()));

@@ -13,12 +13,10 @@
  *   <li>{@code rdb}: Redis's serialization format.
  *   <li>{@code codec}: values and changes of any type, for watches, export and import.
  *   <li>{@code redis}: the Redis commands on keys, which {@code DataCommands} collects.
- *   <li>{@code turns}: what the coordinator of a table knows about its partitions, their locks and their rows.
  * </ul>
  *
- * <p>A request with keys of several partitions runs in a {@link io.aitta.kv.Coordinator} instead of an evaluator.
- * {@code TurnEvaluator} builds the entry of one turn, {@code TurnRequests} takes the turn through its requests, and
- * {@code TurnRunner} runs each operation. {@code PartitionLocks} is the partition's side.
+ * <p>A request with keys of several partitions runs in the package {@code coordinator} instead of an evaluator. That package
+ * fills its entries with the same {@code EntryBuilder} and {@code RequestCursor}. {@code PartitionLocks} is the partition's side.
  *
  * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
  * nodes. An expired key reads as missing at once; {@code ExpirySweeper} removes it later by an ordinary write. Writers
@@ -62,7 +60,7 @@
  *   <li>Which blocked client gets an element: {@code Waiters}; when it is served and told, {@code WaiterService}.
  *   <li>Which blocked client with keys in several partitions is woken: {@code WakeUps}.
  *   <li>What a partition does with a Step of its table's coordinator, and when the Step yields: {@code PartitionLocks}.
- *   <li>What fits into a log entry: {@code EntryBuilder}; in which order, {@code RequestEvaluator}.
+ *   <li>What fits into a log entry: {@code EntryBuilder}; in which order, {@code RequestCursor}.
  *   <li>Which exceptions fail one request, and which stop the replica: {@code OperationRunner}.
  *   <li>Which write sessions a partition keeps: {@code SessionTable}; which are on the heap, {@code SessionCache}.
  * </ul>

@@ -3,7 +3,6 @@ package io.aitta.lua;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntBinaryOperator;
 
 /** The {@code bit} library and {@code math.random}. The random generator gets a new seed before each script. */
@@ -14,8 +13,8 @@ final class NumberLibrary {
     /** The same generator as Redis's rand48, so that a script that sets a seed gets the same numbers. */
     private final Random random = new Random();
 
-    void reset() {
-        random.setSeed(ThreadLocalRandom.current().nextLong());
+    void seed(long seed) {
+        random.setSeed(seed);
     }
 
     void register(Map<String, LuaFunction> functions) {

@@ -107,7 +107,6 @@ public final class Sandbox implements AutoCloseable {
     public <T> T run(long limitNanos, Function<LuaStack, T> work) {
         long started = System.nanoTime();
         json.reset();
-        numbers.reset();
         long locale = CLocale.enter();
         try {
             limits.start(limitNanos);
@@ -122,6 +121,11 @@ public final class Sandbox implements AutoCloseable {
             }
             elapsedNanos = System.nanoTime() - started;
         }
+    }
+
+    /** Restarts the numbers of {@code math.random}. */
+    public void seedRandom(long seed) {
+        numbers.seed(seed);
     }
 
     /** Lets the running script take this many nanoseconds longer. */

@@ -12,6 +12,7 @@ public final class TransactionMetrics {
     private final Timer turns;
     private final DistributionSummary operations;
     private final Counter roundTrips;
+    private final Counter tableLocks;
     private final Counter lockWaits;
 
     TransactionMetrics(MeterRegistry registry) {
@@ -27,6 +28,9 @@ public final class TransactionMetrics {
                 .description(
                         "Times that a turn has waited for partitions: once, and again for undeclared keys and rows")
                 .register(registry);
+        tableLocks = Counter.builder("aitta.turn.table.locks")
+                .description("Turns that have locked a whole table, because a request's keys could not be guessed")
+                .register(registry);
         lockWaits = Counter.builder("aitta.lock.waits")
                 .description("Times that a replica of this node has set a request aside because its key was locked")
                 .register(registry);
@@ -41,6 +45,10 @@ public final class TransactionMetrics {
         operations.record(operationsInIt);
         roundTrips.increment(roundTripsOfIt);
         byTable.turnCommitted(table, nanos);
+    }
+
+    public void tableLocked() {
+        tableLocks.increment();
     }
 
     public void lockWaited(String table) {

@@ -42,13 +42,14 @@ class LayersTest {
             Map.entry("raft", ""),
             Map.entry("internals", ""),
             Map.entry("kv", "lua"),
+            Map.entry("coordinator", "kv"),
             Map.entry("topology", "raft"),
             Map.entry("config", "topology"),
             Map.entry("metrics", "config"),
             Map.entry("security", "config"),
             Map.entry("health", "topology internals"),
             Map.entry("storage", "raft kv config metrics internals"),
-            Map.entry("partition", "raft kv topology config metrics security health storage internals"),
+            Map.entry("partition", "raft kv coordinator topology config metrics security health storage internals"),
             Map.entry("search", "raft kv config metrics storage partition"),
             Map.entry("orchestrator", "raft kv topology config health partition"),
             Map.entry(
@@ -82,7 +83,12 @@ class LayersTest {
     };
 
     private static final String[] PURE = {
-        "io.aitta.common", "io.aitta.raft..", "io.aitta.kv..", "io.aitta.topology..", "io.aitta.search.indexer"
+        "io.aitta.common",
+        "io.aitta.raft..",
+        "io.aitta.kv..",
+        "io.aitta.coordinator",
+        "io.aitta.topology..",
+        "io.aitta.search.indexer"
     };
 
     private static JavaClasses aitta;
@@ -202,7 +208,8 @@ class LayersTest {
                 .that()
                 .resideInAnyPackage(PURE)
                 .and()
-                .resideOutsideOfPackages("io.aitta.kv..", "io.aitta.topology..", "io.aitta.search.indexer")
+                .resideOutsideOfPackages(
+                        "io.aitta.kv..", "io.aitta.coordinator", "io.aitta.topology..", "io.aitta.search.indexer")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")

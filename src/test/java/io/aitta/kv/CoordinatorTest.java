@@ -9,12 +9,13 @@ import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
 import io.aitta.Tier;
+import io.aitta.coordinator.TurnMessage;
+import io.aitta.coordinator.TurnSummary;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.LockedKeys;
-import io.aitta.kv.turns.TurnMessage;
-import io.aitta.kv.turns.TurnSummary;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
 import io.aitta.proto.record.v1.SessionStamp;
@@ -22,6 +23,7 @@ import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -206,7 +208,7 @@ class CoordinatorTest {
 
     @Test
     @Tag("slow")
-    void aRequestThatReadsTooMuchIsRejected() {
+    void onlyAWriteHasALimitOnTheBytesThatItReads() {
         // The rows share one array, so they take no memory until the coordinator copies them.
         byte[] row = StoredValue.newBuilder()
                 .setValue(ByteString.copyFrom(new byte[16 << 10]))
@@ -217,8 +219,25 @@ class CoordinatorTest {
                 .forEach(key ->
                         table.partitions.get(RowLayout.bucketOf(key) / 64).rows.put(key, row));
 
-        assertThat(table.run("keys", "*").getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+        assertThat(table.run("dbsize").getRedis().getInteger()).isEqualTo(10_000);
+        assertThat(table.run(write(Commands.multi(List.of(command("dbsize"), command("incr", a)))))
+                        .getRejected()
+                        .getReason())
+                .isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(table.memory.usedBytes()).isZero();
+    }
+
+    /** As objects, these elements would take twice the size limit. */
+    @Test
+    void theReplyOfAReadMayBeAsLargeAsInOnePartition() {
+        table.run("set", a, 1);
+        byte[] read = write(Stream.concat(Stream.of("mget", b), Collections.nCopies(19_999, a).stream())
+                .toArray());
+
+        var outcome = table.run(Operations.with(read, Operation.newBuilder().setPacksReply(true)));
+
+        assertThat(outcome.getPacked().getCount() + outcome.getRedis().getElementsCount())
+                .isEqualTo(20_000);
     }
 
     @Test

@@ -37,6 +37,6 @@ public final class KeySpaces {
 
     public static KeySpace readOnly(MemoryState state, TimeLimit limit) {
         return new ReadView(
-                MeteredRows.ofRead(state, SlotRange.ALL, limit, new WorkMemory(0).claim()), state.revision, 1, 0);
+                MeteredRows.ofRead(state, SlotRange.ALL, limit, new WorkMemory(0).claim()), state.revision, 1);
     }
 }

@@ -70,6 +70,9 @@ public final class MemoryState implements RowReader {
     /** How far the monotonic clock advances whenever it is read. */
     long tickNanos;
 
+    /** The time limit of writes, which scripts measure in real time. */
+    long limitNanos = TimeLimit.DEFAULT_NANOS;
+
     /** See {@link EvaluatorSettings#announcesExpired}. */
     boolean announcesExpired;
 
@@ -103,7 +106,7 @@ public final class MemoryState implements RowReader {
     List<Outcome> evaluate(long nowMillis, List<byte[]> operations) {
         if (evaluator == null) {
             evaluator = new EvaluatorBuilder(this, applied.build())
-                    .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos))
+                    .timedBy(new TimeLimit(limitNanos, this::nanos))
                     .withSessionLimits(limits)
                     .announcingExpired(() -> announcesExpired)
                     .build();

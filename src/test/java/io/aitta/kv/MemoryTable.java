@@ -5,13 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.coordinator.Coordinator;
+import io.aitta.coordinator.RowSource;
+import io.aitta.coordinator.TurnMessage;
+import io.aitta.coordinator.TurnSummary;
+import io.aitta.coordinator.WaitingAttempt;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
-import io.aitta.kv.turns.TurnMessage;
-import io.aitta.kv.turns.TurnSummary;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -22,14 +25,16 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** A table of several partitions in memory, with a coordinator. Every message arrives at once, or never. */
-final class MemoryTable {
+public final class MemoryTable implements RowSource {
     static final long NOW_MILLIS = 1_700_000_000_000L;
 
-    final List<MemoryState> partitions = new ArrayList<>();
+    final List<MemoryState> partitions;
     final MemoryState store = new MemoryState();
 
     /** The partitions that do not respond. */
@@ -46,21 +51,54 @@ final class MemoryTable {
     /** How long each message takes. */
     long messageNanos;
 
+    /** The partitions with a replica on the coordinator's node. */
+    IntPredicate local = partition -> false;
+
+    /** Runs before each read of a waiting attempt. */
+    Runnable onWaitingRead = () -> {};
+
+    final Coordinator coordinator;
     private final SlotMap slotMap;
-    private final Coordinator coordinator;
+    private final long nowMillis;
 
     MemoryTable(int count) {
+        this(count, TimeLimit.DEFAULT_NANOS);
+    }
+
+    MemoryTable(int count, long limitNanos) {
+        this(
+                IntStream.range(0, count)
+                        .mapToObj(id -> partition(SlotRange.evenPart(id, count)))
+                        .toList(),
+                NOW_MILLIS,
+                limitNanos);
+    }
+
+    private MemoryTable(List<MemoryState> partitions, long nowMillis, long limitNanos) {
+        this.partitions = partitions;
+        this.nowMillis = nowMillis;
         var slots = new HashMap<Integer, SlotRange>();
-        for (int id = 0; id < count; id++) {
-            slots.put(id, SlotRange.evenPart(id, count));
-            partitions.add(new MemoryState());
-            partitions.get(id).applied.setSlots(SlotRanges.encode(slots.get(id)));
-        }
+        partitions.forEach(partition -> slots.put(slots.size(), SlotRanges.of(partition.applied)));
         slotMap = new SlotMap(slots);
+        long lastTerm = partitions.stream()
+                .mapToLong(partition -> partition.applied.getLocks().getTurn().getTerm())
+                .max()
+                .orElseThrow();
         coordinator = new EvaluatorBuilder(store, store.applied.build())
-                .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> nanos))
+                .timedBy(new TimeLimit(limitNanos, () -> nanos))
                 .sharing(memory)
-                .coordinator(1, () -> slotMap);
+                .coordinator(lastTerm + 1, () -> slotMap, Coordinator.GUESSES);
+    }
+
+    private static MemoryState partition(SlotRange slots) {
+        var partition = new MemoryState();
+        partition.applied.setSlots(SlotRanges.encode(slots));
+        return partition;
+    }
+
+    /** Runs an operation at a new coordinator of these partitions, and returns when they have applied the write sets. */
+    public static Outcome runOnce(List<MemoryState> partitions, long nowMillis, byte[] operation) {
+        return new MemoryTable(partitions, nowMillis, TimeLimit.DEFAULT_NANOS).run(operation);
     }
 
     /** A key in the given partition. Different names give different keys. */
@@ -93,7 +131,7 @@ final class MemoryTable {
 
     /** Runs a turn to its commit, and delivers its write sets to the partitions that are up. */
     Evaluator.Result turn(Request... requests) {
-        coordinator.begin(List.of(requests), NOW_MILLIS * 1_000, SizeLimits.BATCH, 4096);
+        coordinator.begin(List.of(requests), nowMillis * 1_000, SizeLimits.BATCH, 4096);
         for (exchange(); !coordinator.isEvaluated(); exchange()) {
             nanos += Coordinator.TICK_NANOS;
         }
@@ -107,6 +145,14 @@ final class MemoryTable {
         return result;
     }
 
+    /** Begins a turn, and returns its first waiting attempt, which has not run yet. */
+    WaitingAttempt untilWaitingAttempt(byte[] operation) {
+        var launched = new ArrayList<WaitingAttempt>();
+        coordinator.begin(List.of(new Request(null, List.of(operation))), nowMillis * 1_000, SizeLimits.BATCH, 1);
+        exchange(launched::add);
+        return launched.get(0);
+    }
+
     /** Lets time pass, and returns whether the lanes should send again what was set aside. */
     boolean idleFor(long millis) {
         nanos += millis * 1_000_000;
@@ -115,11 +161,33 @@ final class MemoryTable {
     }
 
     private void exchange() {
-        for (List<TurnMessage> due; !(due = coordinator.proceed(NOW_MILLIS * 1_000)).isEmpty(); ) {
+        exchange(attempt -> attempt.run(this));
+    }
+
+    private void exchange(Consumer<WaitingAttempt> launcher) {
+        for (List<TurnMessage> due; !(due = coordinator.proceed(launcher)).isEmpty(); ) {
             messages.addAll(due);
             nanos += messageNanos;
             due.forEach(message -> coordinator.onResponse(responseTo(message)));
         }
+    }
+
+    @Override
+    public TurnMessage.Response read(TurnMessage.ReadRows read, long timeoutNanos) {
+        onWaitingRead.run();
+        if (!local.test(read.partition())) {
+            messages.add(read);
+            nanos += Math.min(messageNanos, timeoutNanos);
+            if (messageNanos > timeoutNanos) {
+                return new TurnMessage.Failed(read, "no response");
+            }
+        }
+        return responseTo(read);
+    }
+
+    @Override
+    public boolean isLocal(int partition, long index) {
+        return local.test(partition);
     }
 
     private TurnMessage.Response responseTo(TurnMessage message) {
@@ -128,11 +196,11 @@ final class MemoryTable {
             return new TurnMessage.Failed(message, "its nodes cannot be reached");
         } else if (message instanceof TurnMessage.ReadRows read) {
             var get = GetOperation.newBuilder().setRows(read.rows()).build();
-            return new TurnMessage.RowsRead(read, partition.get(get, NOW_MILLIS).getRows());
+            return new TurnMessage.RowsRead(read, partition.get(get, nowMillis).getRows());
         }
         var step = (TurnMessage.SendStep) message;
         var outcomes = partition.apply(
-                NOW_MILLIS, Operation.newBuilder().setStep(step.step()).build().toByteArray());
+                nowMillis, Operation.newBuilder().setStep(step.step()).build().toByteArray());
         return new TurnMessage.Stepped(step, outcomes.get(0).getStep(), messages.size());
     }
 

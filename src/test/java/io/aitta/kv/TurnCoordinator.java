@@ -4,14 +4,17 @@ import static io.aitta.kv.TurnWorld.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.coordinator.Coordinator;
+import io.aitta.coordinator.RowSource;
+import io.aitta.coordinator.StoredWriteSets;
+import io.aitta.coordinator.TurnMessage;
+import io.aitta.coordinator.WaitingAttempt;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.TurnPartition.Reply;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
-import io.aitta.kv.turns.StoredWriteSets;
-import io.aitta.kv.turns.TurnMessage;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StepOutcome;
@@ -75,7 +78,7 @@ final class TurnCoordinator {
                 && current.memory.usedBytes() == 0;
     }
 
-    private final class Primary {
+    private final class Primary implements RowSource {
         final long term;
         final MemoryState store;
         final WorkMemory memory = new WorkMemory(Long.MAX_VALUE);
@@ -98,7 +101,7 @@ final class TurnCoordinator {
             coordinator = new EvaluatorBuilder(store, store.applied.build())
                     .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, clock))
                     .sharing(memory)
-                    .coordinator(term, () -> world.slotMap);
+                    .coordinator(term, () -> world.slotMap, world.random.nextInt(Coordinator.GUESSES + 1));
             running.add(this);
             world.after(0, this::tick);
         }
@@ -131,7 +134,7 @@ final class TurnCoordinator {
                 var requests = queue.stream().map(Queued::request).toList();
                 coordinator.begin(requests, world.wallMicros(skewMillis), world.pick(List.of(2_000, 500_000)), 20);
             }
-            coordinator.proceed(world.wallMicros(skewMillis)).forEach(this::send);
+            coordinator.proceed(this::launch).forEach(this::send);
             if (coordinator.isEvaluated() && world.hasFaults && world.chance(0.02)) {
                 world.count("a turn is aborted");
                 coordinator.abort();
@@ -139,6 +142,27 @@ final class TurnCoordinator {
             } else if (coordinator.isEvaluated()) {
                 append(coordinator.finish());
             }
+        }
+
+        private void launch(WaitingAttempt attempt) {
+            world.after(world.random.nextLong(MILLI), () -> {
+                world.count("an attempt waits for its rows");
+                attempt.run(this);
+                proceed();
+            });
+        }
+
+        @Override
+        public TurnMessage.Response read(TurnMessage.ReadRows read, long timeoutNanos) {
+            var responses = new ArrayList<TurnMessage.Response>();
+            send(read, responses::add);
+            world.runUntil(() -> !responses.isEmpty(), 1 + timeoutNanos / MILLI);
+            return responses.isEmpty() ? new TurnMessage.Failed(read, "no response in time") : responses.get(0);
+        }
+
+        @Override
+        public boolean isLocal(int partition, long index) {
+            return false;
         }
 
         private void append(Evaluator.Result result) {
@@ -166,6 +190,9 @@ final class TurnCoordinator {
                     taken = 0;
                     var turn = coordinator.applied();
                     world.count(turn.roundTrips() > 1 ? "a turn fetches more" : "a turn takes one round trip");
+                    if (turn.hasLockedTable()) {
+                        world.count("a turn locks the table");
+                    }
                     respond.run();
                     proceed();
                 }
@@ -193,6 +220,10 @@ final class TurnCoordinator {
                     proceed();
                 }
             };
+            send(message, respond);
+        }
+
+        private void send(TurnMessage message, Consumer<TurnMessage.Response> respond) {
             Runnable fail = () -> respond.accept(new TurnMessage.Failed(message, "no response"));
             // Usually the transport notices a loss before the timeout.
             world.after(world.chance(0.3) ? message.timeoutNanos() : (5 + world.random.nextInt(300)) * MILLI, fail);

@@ -64,6 +64,10 @@ final class TurnWorld {
     private final int faultPauseMillis;
     private long eventCount;
 
+    // These are kept, because a blocked attempt catches what the events during its wait throw.
+    private AssertionError failure;
+    private RuntimeException crash;
+
     TurnWorld(long seed, TurnBug bug, boolean isVerbose) {
         this.random = new Random(new SplittableRandom(seed).nextLong());
         this.bug = bug;
@@ -116,15 +120,23 @@ final class TurnWorld {
         return coordinator.isAtRest() && partitions.values().stream().allMatch(TurnPartition::isAtRest);
     }
 
-    private boolean runUntil(BooleanSupplier condition, long maxMillis) {
+    /** An event may call this too. It then stands for a thread that blocks while the world goes on. */
+    boolean runUntil(BooleanSupplier condition, long maxMillis) {
         long endNanos = nanos + maxMillis * MILLI;
         while (!condition.getAsBoolean() && nanos < endNanos) {
             var event = events.remove();
             nanos = event.atNanos;
             try {
                 event.action.run();
-            } catch (Invariant.Broken broken) {
-                throw new AssertionError(broken.getMessage(), broken);
+            } catch (Invariant.Broken | AssertionError broken) {
+                failure = failure != null ? failure : new AssertionError(broken.getMessage(), broken);
+            } catch (RuntimeException bug) {
+                crash = bug;
+            }
+            if (crash != null) {
+                throw crash;
+            } else if (failure != null) {
+                throw failure;
             }
         }
         return condition.getAsBoolean();

@@ -115,6 +115,16 @@ class ExamplesIT {
             programs.values().forEach(program -> program.feed(""));
             programs.forEach((name, program) -> assertEachJobRanOnce(name, program.result()));
         }
+        var bulk = List.of(
+                "node",
+                "src/test/resources/job-queues/bullmq-bulk.cjs",
+                cluster.node(1).address + ":" + cluster.node(1).ports().redis(),
+                System.getProperty("aitta.bullmq.jobs", "1000"));
+        try (var program = Program.of(dir, bulk, environment)) {
+            Await.until(program::output, Duration.ofMinutes(10), () -> !program.isAlive());
+            stage.say("%s", program.output());
+            assertThat(program.result().status()).as(program.errors()).isZero();
+        }
         runRedisLibraries(cluster);
         try (var redis = new RespClient(cluster.node(3).redisAddress())) {
             assertThat(redis.call("INFO")).asString().contains("redis_mode:standalone", "cluster_enabled:0");

@@ -23,9 +23,9 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.PackedElements;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -139,10 +139,10 @@ public record RedisCalls(
         var command = requireNonNull(DataCommands.find(invocation));
         var header = request.getHeader();
         var freshness = ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), header, table);
-        var redis = RedisRequest.newBuilder()
+        var redis = DataCommands.withSeed(
+                        RedisRequest.newBuilder(), ThreadLocalRandom.current().nextLong())
                 .addCommands(invocation)
                 .setTable(table.redisSettings(checks.limits()))
-                .setSeed(command.isRead() ? ThreadLocalRandom.current().nextInt() : 0)
                 .build();
         var message = Operation.newBuilder().setRedis(redis);
         if (DataCommands.usesAnySlot(invocation) && table.hasTransactionsAcrossPartitions()) {
@@ -171,7 +171,7 @@ public record RedisCalls(
                                     ? first.coordinator()
                                     : first.sibling(header.getPositions(0).getPartition());
                             delivered.set(publisher.delivered(evaluatedIn, outcome.getPublishedIn()));
-                            return response(header, outcome.getRedis());
+                            return response(header, outcome.getPacked(), outcome.getRedis());
                         })
                 .send(partitions, call)
                 .thenCompose(response -> requireNonNull(delivered.get()).thenApply(sent -> response));
@@ -186,24 +186,30 @@ public record RedisCalls(
                 .build();
         return target.read(
                 at -> partitions.get(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),
-                (header, found) -> response(header, found.outcomes().get(0)),
+                (header, found) -> response(
+                        header,
+                        found.outcomes().get(0).getPacked(),
+                        found.outcomes().get(0).getRedis()),
                 at -> write(
-                        at, at.write(Operations.encode(Operation.newBuilder().setRedis(redis), null)), call),
+                        at,
+                        at.write(Operations.encode(
+                                Operation.newBuilder().setRedis(redis).setPacksReply(true), null)),
+                        call),
                 call.deadlineNanos());
     }
 
     /**
-     * Builds the response to a read. The chunks of a large reply stay serialized, because decoding could take twenty
+     * Builds the response. The chunks of a large read stay serialized, because decoding could take twenty
      * times their size. Each chunk is sent as another occurrence of the {@code reply} field, and every protobuf decoder
      * merges such occurrences into one message.
      */
-    private static ExecuteResponse response(ResponseHeader header, GetOutcome read) {
-        if (!read.hasPacked()) {
-            return response(header, read.getRedis());
+    private static ExecuteResponse response(ResponseHeader header, PackedElements packed, RedisReply rest) {
+        if (packed.getChunksCount() == 0) {
+            return response(header, rest);
         }
         var chunks = UnknownFieldSet.Field.newBuilder();
-        read.getPacked().getChunksList().forEach(chunks::addLengthDelimited);
-        chunks.addLengthDelimited(read.getRedis().toByteString());
+        packed.getChunksList().forEach(chunks::addLengthDelimited);
+        chunks.addLengthDelimited(rest.toByteString());
         return ExecuteResponse.newBuilder()
                 .setHeader(header)
                 .setUnknownFields(UnknownFieldSet.newBuilder()

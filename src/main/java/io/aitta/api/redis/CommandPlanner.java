@@ -126,9 +126,8 @@ public final class CommandPlanner {
     }
 
     private RedisRequest requestOf(RedisCommand part) {
-        int seed = command.access() == Access.READ ? ThreadLocalRandom.current().nextInt() : 0;
-        return RedisRequest.newBuilder()
-                .setSeed(seed)
+        return DataCommands.withSeed(
+                        RedisRequest.newBuilder(), ThreadLocalRandom.current().nextLong())
                 .addCommands(part)
                 .setTable(table)
                 .build();

@@ -143,7 +143,8 @@ public final class Step {
     }
 
     Write write() {
-        var operation = Operation.newBuilder().setRedis(request);
+        var operation =
+                Operation.newBuilder().setRedis(request).setPacksReply(read != null && read.getMaxReplyBytes() > 0);
         if (isDivisible) {
             return Write.toAllKeys(partition, slots, Operations.encode(operation, null));
         }

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -173,7 +174,9 @@ public final class TransactionCommands {
         /** The reply or the steps of each queued command. */
         private final List<Plan> parts = new ArrayList<>();
 
-        private final RedisRequest.Builder operation = RedisRequest.newBuilder().setTransaction(true);
+        private final RedisRequest.Builder operation = DataCommands.withSeed(
+                        RedisRequest.newBuilder(), ThreadLocalRandom.current().nextLong())
+                .setTransaction(true);
         private final List<ByteString> keys = new ArrayList<>();
         private final Map<String, List<Request>> commandsByTable = new HashMap<>();
         /**

@@ -5,6 +5,7 @@ import io.aitta.proto.record.v1.PackedElements;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongConsumer;
 
 /**
  * Serializes (packs) the first elements of one read's reply while the reply grows, because small elements take far less
@@ -12,11 +13,12 @@ import java.util.Optional;
  */
 public final class ReplyPacker {
     private final int maxBytes;
-    private final WorkMemory.Claim memory;
+    private final LongConsumer memory;
     private final PackedElements.Builder packed = PackedElements.newBuilder();
     private long bytes;
 
-    public ReplyPacker(int maxBytes, WorkMemory.Claim memory) {
+    /** @param memory claims the bytes of each chunk */
+    public ReplyPacker(int maxBytes, LongConsumer memory) {
         this.maxBytes = maxBytes;
         this.memory = memory;
     }
@@ -29,7 +31,7 @@ public final class ReplyPacker {
     void pack(List<RedisReply> elements) {
         var chunk = RedisReply.newBuilder().addAllElements(elements).build();
         requireFitting(chunk);
-        memory.add(chunk.getSerializedSize());
+        memory.accept(chunk.getSerializedSize());
         bytes += chunk.getSerializedSize();
         packed.addChunks(chunk.toByteString()).setCount(packed.getCount() + elements.size());
     }
@@ -45,8 +47,8 @@ public final class ReplyPacker {
         return bytes > 0;
     }
 
-    /** The packed elements; empty if the reply was too small for any to be packed. */
-    public Optional<PackedElements> packed() {
-        return hasPacked() ? Optional.of(packed.build()) : Optional.empty();
+    /** The elements that precede those of {@code rest}; empty if none were packed, or if the command has failed. */
+    public Optional<PackedElements> packedBefore(RedisReply rest) {
+        return hasPacked() && rest.getKind() != RedisReply.Kind.ERROR ? Optional.of(packed.build()) : Optional.empty();
     }
 }

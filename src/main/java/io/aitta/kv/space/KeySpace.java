@@ -57,16 +57,16 @@ public abstract class KeySpace {
 
     private Optional<StoredValue> cachedRow = Optional.empty();
 
-    /** @param seed makes the random numbers differ from those of other reads or log entries in the same millisecond */
+    /** @param seed makes the random numbers differ from those of other log entries in the same millisecond */
     protected KeySpace(MeteredRows rows, long seed) {
         this.rows = rows;
         this.seed = seed;
     }
 
     /** A view of one key whose row has been read already. Reading anything else is a bug. */
-    protected KeySpace(ByteString key, Optional<StoredValue> row, long seed) {
+    protected KeySpace(ByteString key, Optional<StoredValue> row) {
         this.rows = null;
-        this.seed = seed;
+        this.seed = 0;
         cachedKey = key;
         cachedRow = row;
     }
@@ -138,9 +138,14 @@ public abstract class KeySpace {
         return revision() + 1;
     }
 
+    /** Restarts {@link #random} from the seed of a request, so that every run of the request draws the same numbers. */
+    public void seedRandom(long requestSeed) {
+        random = new SplittableRandom(requestSeed);
+    }
+
     /**
-     * Pseudorandom numbers that are determined by the time, the revision and the seed, so that simulations are
-     * reproducible.
+     * Pseudorandom numbers that follow from {@link #seedRandom}, or else from the time, the revision and the view's own
+     * seed. So simulations are reproducible.
      */
     public RandomGenerator random() {
         if (random == null) {

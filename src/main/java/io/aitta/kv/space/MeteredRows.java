@@ -46,6 +46,23 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /**
+     * How the limits of one attempt differ from those of an operation that runs only once.
+     *
+     * @param spentNanos the part of the time limit that earlier attempts have used
+     * @param maxNanos how long the attempt may run at most, whatever time its scripts earn
+     * @param limitsReads whether the limit of {@link #MIN_READ_BYTES} applies
+     */
+    public record Allowance(long spentNanos, long maxNanos, boolean limitsReads) {
+        static final Allowance WRITE = new Allowance(0, Long.MAX_VALUE, true);
+        static final Allowance READ = new Allowance(0, Long.MAX_VALUE, false);
+
+        /** How long the attempt may run in all, in nanoseconds, once its scripts have earned {@code earnedNanos}. */
+        public long nanos(TimeLimit limit, long earnedNanos) {
+            return Math.min(limit.nanos() + earnedNanos - spentNanos, maxNanos);
+        }
+    }
+
+    /**
      * Once an entry's scripts have run this long, further operations wait for the next entry, so that the responses of
      * the earlier operations are not delayed further.
      */
@@ -91,10 +108,10 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     private final RowReader view;
     private final SlotRange slots;
     private final TimeLimit timeLimit;
-    private final boolean isRead;
     private final boolean claimsEarly;
     private final Optional<String> growthRejection;
 
+    private Allowance allowance;
     private LockedKeys locked = LockedKeys.NONE;
     private int maxBytes = SizeLimits.DEFAULT_REQUEST;
 
@@ -132,13 +149,13 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
             SlotRange slots,
             TimeLimit timeLimit,
             WorkMemory.Claim memory,
-            boolean isRead,
+            Allowance allowance,
             boolean claimsEarly,
             Optional<String> growthRejection) {
         this.memory = memory;
         this.timeLimit = timeLimit;
         this.slots = slots;
-        this.isRead = isRead;
+        this.allowance = allowance;
         this.claimsEarly = claimsEarly;
         this.growthRejection = growthRejection;
         grantedBytes = claimsEarly ? SHORT_STEP_BYTES : STEP_BYTES;
@@ -151,7 +168,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      * size may need several times as many bytes of rows.
      */
     public static MeteredRows ofRead(RowReader rows, SlotRange slots, TimeLimit timeLimit, WorkMemory.Claim memory) {
-        return new MeteredRows(rows, slots, timeLimit, memory, true, false, Optional.empty());
+        return new MeteredRows(rows, slots, timeLimit, memory, Allowance.READ, false, Optional.empty());
     }
 
     /**
@@ -167,7 +184,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
             WorkMemory.Claim memory,
             boolean claimsEarly,
             Optional<String> growthRejection) {
-        return new MeteredRows(base, slots, timeLimit, memory, false, claimsEarly, growthRejection);
+        return new MeteredRows(base, slots, timeLimit, memory, Allowance.WRITE, claimsEarly, growthRejection);
     }
 
     public SlotRange slots() {
@@ -255,6 +272,18 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         diskNanos = 0;
     }
 
+    /** Sets the limits of the following operations. The time since the last operation does not count against them. */
+    public void allow(Allowance next) {
+        allowance = next;
+        earnedNanos = 0;
+        checkedNanos = timeLimit.clock().getAsLong();
+    }
+
+    /** The extra time that the scripts of the current or the last operation have earned, in nanoseconds. */
+    public long earnedNanos() {
+        return earnedNanos;
+    }
+
     /**
      * Declares that the current operation may wait for a slow disk. The time of its reads is then measured, and must
      * stay within the time limit, whatever extra time its scripts earn.
@@ -314,7 +343,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     private long nanosLeft() {
-        return timeLimit.nanos() + earnedNanos - usedNanos();
+        return allowance.nanos(timeLimit, earnedNanos) - usedNanos();
     }
 
     void checkTime() {
@@ -351,9 +380,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** Called after each command of a script. Returns how much longer the script may run now, in nanoseconds. */
     long earnScriptTime() {
-        long more = Math.max(0, timeLimit.earnedNanos(batch.size() - rowsAtSavepoint) - earnedNanos);
-        earnedNanos += more;
-        return more;
+        long leftBefore = nanosLeft();
+        earnedNanos = Math.max(earnedNanos, timeLimit.earnedNanos(batch.size() - rowsAtSavepoint));
+        return nanosLeft() - leftBefore;
     }
 
     /**
@@ -386,7 +415,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         checkTime();
         int bytes = key.length + (rowOrNull == null ? 0 : rowOrNull.length);
         readBytes += bytes;
-        if (!isRead && readBytes - readBytesAtSavepoint > Math.max(MIN_READ_BYTES, maxBytes)) {
+        if (allowance.limitsReads && readBytes - readBytesAtSavepoint > Math.max(MIN_READ_BYTES, maxBytes)) {
             throw new LimitExceeded("read", Math.max(MIN_READ_BYTES, maxBytes));
         }
         if (bytes > STEP_BYTES) {
@@ -398,7 +427,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      * Exempts bytes that were just read from the read limit of the current operation. They still count towards the work
      * of the entry.
      */
-    void exemptFromReadLimit(int bytes) {
+    public void exemptFromReadLimit(int bytes) {
         readBytesAtSavepoint += bytes;
     }
 

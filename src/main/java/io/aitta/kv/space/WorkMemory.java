@@ -50,15 +50,20 @@ public final class WorkMemory {
             return bytes;
         }
 
+        /** Releases whatever this claim holds beyond {@code keptBytes}. */
+        public void reduceTo(long keptBytes) {
+            if (bytes > keptBytes) {
+                synchronized (WorkMemory.this) {
+                    usedBytes -= bytes - keptBytes;
+                }
+                bytes = keptBytes;
+            }
+        }
+
         /** Releases all memory of this claim. The claim can be used again. */
         @Override
         public void close() {
-            if (bytes > 0) {
-                synchronized (WorkMemory.this) {
-                    usedBytes -= bytes;
-                }
-                bytes = 0;
-            }
+            reduceTo(0);
         }
     }
 

@@ -104,6 +104,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      *     rejected
      * @param tags for each operation, its connection and whether it may be deferred; empty if no operation may be
      *     deferred. See {@link io.aitta.kv.Deferral}
+     * @param deadlines for each operation, when its client stops waiting, on the clock of {@code deadlineNanos}. Empty
+     *     except for a table's coordinator, which must not hold locks for longer
      */
     public record Write(
             long correlation,
@@ -114,7 +116,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             Requester replyTo,
             int hops,
             List<byte[]> operations,
-            List<Integer> tags)
+            List<Integer> tags,
+            List<Long> deadlines)
             implements Request {
         /** A batch whose operations are never deferred. */
         public Write(
@@ -126,7 +129,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 Requester replyTo,
                 int hops,
                 List<byte[]> operations) {
-            this(correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops, operations, List.of());
+            this(correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops, operations, List.of(), List.of());
         }
 
         int count() {
@@ -144,7 +147,16 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         @Override
         public void forward(ReplicaRefs.Ref to) {
             to.tell(new Write(
-                    correlation, stamp, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations, tags));
+                    correlation,
+                    stamp,
+                    fast,
+                    sinceNanos,
+                    deadlineNanos,
+                    replyTo,
+                    hops + 1,
+                    operations,
+                    tags,
+                    deadlines));
         }
     }
 

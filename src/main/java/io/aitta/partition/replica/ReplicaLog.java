@@ -33,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -92,13 +93,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         INSTANCE
     }
 
-    /** A response or a timer for the {@link TurnProposer} of a table's coordinator. */
-    record Turn(TurnProposer.Event event) implements Command {}
-
-    /** Sent by a timer while the primary waits for a sign of life from the node of a blocked client. */
-    private enum CheckAskedLanes implements Command {
-        INSTANCE
-    }
+    /** Continues work of the {@link Proposer}, after a timer or a response. */
+    record Resume(Runnable action) implements Command {}
 
     /** Sent by a timer while the primary holds locks: see {@link LockWatch}. */
     private enum CheckLocks implements Command {
@@ -201,7 +197,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     public static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight) {
-        return create(id, replicaContext, local, inFlight, new Proposer(local, replicaContext.limits()));
+        return create(id, replicaContext, local, inFlight, Proposer::of);
     }
 
     static Behavior<Command> create(
@@ -209,7 +205,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             ReplicaContext replicaContext,
             LocalReplica local,
             InFlightWrites inFlight,
-            Proposer proposer) {
+            Function<ProposerContext, Proposer> proposers) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new ReplicaLog(
                 context,
                 timers,
@@ -217,7 +213,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 replicaContext,
                 local,
                 inFlight,
-                id.isCoordinator() ? new TurnProposer(local, replicaContext, context.getSelf(), timers) : proposer)));
+                proposers.apply(new ProposerContext(local, replicaContext, context.getSelf(), timers)))));
     }
 
     /** The persistence id. It has the node's name, because several nodes may share a database. */
@@ -312,8 +308,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         if (command instanceof Propose propose) {
             return propose(propose, state);
         }
-        if (command instanceof Turn turn) {
-            ((TurnProposer) proposer).on(turn.event());
+        if (command instanceof Resume resume) {
+            resume.action().run();
             return Effect().none();
         }
         if (command instanceof WakeUp wakeUp) {
@@ -321,11 +317,6 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         }
         if (command instanceof ConnectionLost lost) {
             proposer.forgetWaitersOf(lost.node());
-            return Effect().none();
-        }
-        if (command instanceof CheckAskedLanes) {
-            proposer.checkAskedLanes();
-            scheduleAskedLanesCheck();
             return Effect().none();
         }
         if (command instanceof CheckLocks) {
@@ -581,14 +572,11 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         // Send this round's messages first, so that the responses to the previous entry do not wait for this
         // evaluation.
         Round.beforeSlowStep();
-        if (!proposer.isReady(batch, status)) {
+        var proposal = proposer.propose(batch, status).orElse(null);
+        if (proposal == null) {
             return Effect().none();
         }
-        proposer.setSplitDue(replicaContext.splits().due(id, local.slots()).isPresent());
-        var proposal =
-                local.resources().stalls().watch(() -> proposer.evaluate(writes, batch.mostOperations(), status));
         inFlight.propose(proposal);
-        scheduleAskedLanesCheck();
         if (proposal.entry() == null) {
             parent.tell(new Replica.Appended(List.of()));
             return Effect().none();
@@ -606,12 +594,6 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         }
     }
 
-    private void scheduleAskedLanesCheck() {
-        if (proposer.hasAskedLane() && !timers.isTimerActive(CheckAskedLanes.INSTANCE)) {
-            timers.startSingleTimer(CheckAskedLanes.INSTANCE, Proposer.ASKED_LANES_INTERVAL);
-        }
-    }
-
     private Effect<BinlogEvent, BinlogState> splitIfDue(BinlogState state) {
         var status = raft.status(local.nowNanos());
         var split = dueSplit(status);
@@ -624,7 +606,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     }
 
     private Optional<Split> dueSplit(Status status) {
-        return status.serving() && proposer.mayEvaluate(status) && !proposer.holdsLocks()
+        return status.serving() && proposer.maySplit(status)
                 ? replicaContext.splits().due(id, local.slots()).filter(split -> raft.checkProposal()
                         .isEmpty())
                 : Optional.empty();

@@ -146,6 +146,7 @@ final class Lane {
                 batch.isFast(),
                 batch.beginAttempt(),
                 batch.tags,
+                partition.isCoordinator() ? LaneDeadlines.ofWrites(batch, now) : List.of(),
                 LaneDeadlines.ofAttempt(batch, now));
         table.later(() -> table.node.sender.send(
                 attempt, replies -> table.change(this, () -> onResponse(batch, isConditional, replies))));

@@ -5,6 +5,7 @@ import io.aitta.kv.space.TimeLimit;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -29,6 +30,9 @@ final class LaneDeadlines {
      * a shorter time for the primary's own rejection, so that rejection, which tells the caller more, comes first.
      */
     static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    /** Longer than any request may run. */
+    private static final long NO_DEADLINE_NANOS = TimeUnit.DAYS.toNanos(1);
 
     private static final Rejection LATE =
             new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
@@ -99,9 +103,21 @@ final class LaneDeadlines {
      * client has chosen the deadline gets no overtime. A rejection that indicates an outage ends the overtime.
      */
     static boolean isOverdue(LaneBatch batch, QueuedWrite write, long nowNanos) {
+        return isLate(write, nowNanos - overtimeNanos(batch, write));
+    }
+
+    private static long overtimeNanos(LaneBatch batch, QueuedWrite write) {
         boolean getsOvertime = (batch.hasScript || batch.isBehindScript) && write.call.policy.getsOvertime();
-        long overtimeNanos = getsOvertime ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
-        return isLate(write, nowNanos - overtimeNanos);
+        return getsOvertime ? (TimeLimit.MAX_SCRIPT_FACTOR - 1) * write.call.timeoutNanos : 0;
+    }
+
+    /** For each write of a batch, the time at which it becomes {@linkplain #isOverdue overdue}. */
+    static List<Long> ofWrites(LaneBatch batch, long nowNanos) {
+        return batch.writes.stream()
+                .map(write -> write.hasDeadline()
+                        ? write.deadlineNanos + overtimeNanos(batch, write)
+                        : nowNanos + NO_DEADLINE_NANOS)
+                .toList();
     }
 
     /**

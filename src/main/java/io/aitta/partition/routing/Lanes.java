@@ -37,6 +37,7 @@ final class Lanes {
      * @param stamp the lane's write session and the batch's sequence number; null for a poll
      * @param fast whether the batch uses {@link Acknowledgement#FAST}
      * @param tags for each operation, its {@link io.aitta.kv.Deferral#tag}; empty if none may be deferred
+     * @param deadlines see {@link LaneDeadlines#ofWrites}; empty except for a coordinator
      */
     record Attempt(
             PartitionId partition,
@@ -44,6 +45,7 @@ final class Lanes {
             boolean fast,
             List<byte[]> operations,
             List<Integer> tags,
+            List<Long> deadlines,
             long deadlineNanos) {
         /** An attempt whose operations are never deferred. */
         Attempt(
@@ -52,7 +54,7 @@ final class Lanes {
                 boolean fast,
                 List<byte[]> operations,
                 long deadlineNanos) {
-            this(partition, stamp, fast, operations, List.of(), deadlineNanos);
+            this(partition, stamp, fast, operations, List.of(), List.of(), deadlineNanos);
         }
     }
 

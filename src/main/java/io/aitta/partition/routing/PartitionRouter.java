@@ -256,7 +256,8 @@ public final class PartitionRouter implements PartitionAccess {
                         responses,
                         0,
                         attempt.operations(),
-                        attempt.tags())));
+                        attempt.tags(),
+                        attempt.deadlines())));
     }
 
     @Override

@@ -8,20 +8,20 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import java.util.List;
 
-/** The real {@link Proposer}, apart from the one rule that a planted bug breaks. */
-final class FaultyProposer extends Proposer {
+/** The real {@link PartitionProposer}, apart from the one rule that a planted bug breaks. */
+final class FaultyProposer extends PartitionProposer {
     private final LocalReplica local;
     private final ShellBug planted;
     private boolean isSplitPending;
 
-    FaultyProposer(LocalReplica local, ReplicaContext.ReplicaLimits limits, ShellBug planted) {
-        super(local, limits);
-        this.local = local;
+    FaultyProposer(ProposerContext context, ShellBug planted) {
+        super(context);
+        this.local = context.local;
         this.planted = planted;
     }
 
     @Override
-    boolean mayEvaluate(Status status) {
+    public boolean mayEvaluate(Status status) {
         if (planted == ShellBug.PARENT_KEEPS_SLOTS) {
             return local.appliedIndex() == status.lastIndex().value();
         }
@@ -29,12 +29,12 @@ final class FaultyProposer extends Proposer {
     }
 
     @Override
-    boolean mayOverlap() {
+    public boolean mayOverlap() {
         return planted == ShellBug.EVALUATES_TOO_EARLY || planted != ShellBug.PARENT_KEEPS_SLOTS && super.mayOverlap();
     }
 
     @Override
-    void onStatus(Status status) {
+    public void onStatus(Status status) {
         if (planted != ShellBug.KEEPS_PENDING_EFFECTS) {
             super.onStatus(status);
         }
@@ -56,7 +56,7 @@ final class FaultyProposer extends Proposer {
     }
 
     @Override
-    byte[] split(Split split, Status status) {
+    public byte[] split(Split split, Status status) {
         byte[] entry = super.split(split, status);
         if (planted == ShellBug.PARENT_KEEPS_SLOTS) {
             // Creates the next evaluator before the store has applied the split.
@@ -70,7 +70,7 @@ final class FaultyProposer extends Proposer {
 
     /** The evaluator that was created too early does not know the split's entry. */
     @Override
-    void applied(Term entryTerm) {
+    public void applied(Term entryTerm) {
         if (!isSplitPending) {
             super.applied(entryTerm);
         }

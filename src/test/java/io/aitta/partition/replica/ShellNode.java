@@ -8,6 +8,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.coordinator.Coordinator;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
 import io.aitta.metrics.ReplicaMetrics;
@@ -104,6 +105,11 @@ final class ShellNode {
             case SNAPSHOTS -> 8 * SNAPSHOT_CHUNK_BYTES;
             default -> share.bytesOf(1 << 30);
         };
+    }
+
+    /** Only n1 guesses. On the other nodes, every attempt of a coordinator waits for its rows. */
+    private int guesses() {
+        return id.value().equals("n1") ? Coordinator.GUESSES : 0;
     }
 
     SimulatedDisk disk() {
@@ -301,8 +307,14 @@ final class ShellNode {
 
         private ActorRef<Replica.Command> startEntity(PartitionId of) {
             Replica.LogFactory logs = (partition, context, local, inFlight) -> {
-                var proposer = new FaultyProposer(local, context.limits(), world.planted);
-                var log = ReplicaLog.create(partition, context, local, inFlight, proposer);
+                var log = ReplicaLog.create(
+                        partition,
+                        context,
+                        local,
+                        inFlight,
+                        proposing -> partition.isCoordinator()
+                                ? new TurnProposer(proposing, new SimulatedAttemptThreads(world, virtual), guesses())
+                                : new FaultyProposer(proposing, world.planted));
                 // A planted bug must be found by its consequences, and not only by an invariant.
                 return world.planted == ShellBug.NONE
                         ? InvariantWatch.around(log, broken -> world.failed(partition + " on " + id + ": " + broken))

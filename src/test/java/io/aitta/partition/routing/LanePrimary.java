@@ -177,7 +177,7 @@ final class LanePrimary {
         world.within(3, this::evaluate);
     }
 
-    /** As {@code Proposer.checkAskedLanes}. */
+    /** As {@code PartitionProposer.checkAskedLanes}. */
     private void startTimerIfAsking() {
         if (isTimerActive || !evaluator.hasAskedLane() || world.planted == LaneBug.ASK_NEVER_TIMES_OUT) {
             return;

@@ -8,7 +8,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
 import io.aitta.kv.MemoryRedis;
-import io.aitta.kv.OneTurn;
+import io.aitta.kv.MemoryTable;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Operation;
@@ -91,7 +91,8 @@ final class SimulatedTable {
             var states = partitions.values().stream()
                     .map(partition -> partition.state)
                     .toList();
-            return replyIn(OneTurn.run(states, NOW_MILLIS, operation.build().toByteArray()));
+            return replyIn(
+                    MemoryTable.runOnce(states, NOW_MILLIS, operation.build().toByteArray()));
         }
         return run(partitionOf(key.toStringUtf8()), arguments.toArray());
     }

@@ -73,6 +73,7 @@ final class ScriptEngine {
         engine.replies = new LuaReplies(keys, call.maxBytes());
         engine.sandbox.allowRequestsOf(call.maxBytes());
         engine.sandbox.setExpendable(keys.isTrial());
+        engine.sandbox.seedRandom(keys.random().nextLong());
         try {
             return engine.runUnlessMiss(limitNanos);
         } catch (Limits.TimedOut timedOut) {

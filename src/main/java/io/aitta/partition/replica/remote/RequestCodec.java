@@ -34,6 +34,7 @@ public final class RequestCodec {
         var operations = Write.newBuilder().setFast(write.fast()).addAllTags(write.tags());
         Optional.ofNullable(write.stamp()).ifPresent(operations::setStamp);
         write.operations().forEach(operation -> operations.addOperations(UnsafeByteOperations.unsafeWrap(operation)));
+        write.deadlines().forEach(deadline -> operations.addExtraNanos(deadline - write.deadlineNanos()));
         return encoded.setWrite(operations);
     }
 
@@ -57,7 +58,12 @@ public final class RequestCodec {
                 origin,
                 request.getHops(),
                 operations,
-                write.getTagsCount() == operations.size() ? List.copyOf(write.getTagsList()) : List.of());
+                write.getTagsCount() == operations.size() ? List.copyOf(write.getTagsList()) : List.of(),
+                write.getExtraNanosCount() == operations.size()
+                        ? write.getExtraNanosList().stream()
+                                .map(extra -> deadline + extra)
+                                .toList()
+                        : List.of());
     }
 
     private static Read.Builder encode(ReadLevel level) {

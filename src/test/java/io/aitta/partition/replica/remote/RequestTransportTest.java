@@ -87,7 +87,7 @@ class RequestTransportTest {
     void everyKindOfRequestArrivesUnchanged() {
         arrives(new Replica.Write(Long.MAX_VALUE, null, true, -5, 9, null, 3, List.of(A, B)));
         arrives(new Replica.Write(1, STAMP, false, -5, 9, null, 3, List.of(A)));
-        arrives(new Replica.Write(1, STAMP, false, -5, 9, null, 3, List.of(A, B), List.of(-1, 6)));
+        arrives(new Replica.Write(1, STAMP, false, -5, 9, null, 3, List.of(A, B), List.of(-1, 6), List.of(7L, 90L)));
         for (var level : List.of(
                 ReadLevel.STRONG,
                 ReadLevel.EVENTUAL,

@@ -1,9 +1,9 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
+import io.aitta.coordinator.TurnMessage.SendStep;
 import io.aitta.kv.rows.SlotRanges;
-import io.aitta.kv.turns.TurnMessage.SendStep;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.TurnWrites;

@@ -1,4 +1,4 @@
-package io.aitta.kv;
+package io.aitta.coordinator;
 
 import static java.util.Objects.requireNonNull;
 
@@ -6,18 +6,19 @@ import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotMap;
+import io.aitta.kv.EntryBuilder;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.Evaluator.Result;
+import io.aitta.kv.EvaluatorSettings;
+import io.aitta.kv.LogClock;
+import io.aitta.kv.LogTail;
+import io.aitta.kv.SessionTable;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.turns.Linger;
-import io.aitta.kv.turns.Participants;
-import io.aitta.kv.turns.StoredWriteSets;
-import io.aitta.kv.turns.TurnMessage;
-import io.aitta.kv.turns.TurnSummary;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ol>
  *   <li>{@link #begin} takes a batch of requests, and asks the partitions to lock their keys.
- *   <li>The batch is evaluated once, over the locked rows. It pauses whenever it needs further locks or rows.
+ *   <li>The batch is evaluated once, over the locked rows. It pauses whenever it needs further locks or rows, and while
+ *       a {@link WaitingAttempt} runs on another thread.
  *   <li>{@link #finish} returns one log entry, with the outcomes and each partition's write set. Its commit is the
  *       commit of the transactions, also of those that only read (rule 6).
  *   <li>{@link #applied} begins the next turn, whose Steps deliver the write sets and release the locks.
@@ -44,21 +46,25 @@ public final class Coordinator {
 
     public static final long TICK_NANOS = 10_000_000;
 
+    /** How often an operation's keys, and its rows, are guessed: see {@link Attempts}. */
+    public static final int GUESSES = 3;
+
     private sealed interface State {}
 
     /** The current turn has no requests. */
     private record Idle() implements State {}
 
-    private record Evaluating(TurnEvaluator turn) implements State {}
+    private record Evaluating(Turn turn) implements State {}
 
     /** The entry is complete, and the caller has not taken it yet. */
-    private record Evaluated(TurnEvaluator turn) implements State {}
+    private record Evaluated(Turn turn) implements State {}
 
     /** The entry is in the log. */
-    private record Committing(TurnEvaluator turn, TurnEvaluator.Built built) implements State {}
+    private record Committing(Turn turn, Turn.Built built) implements State {}
 
     private final RowReader store;
     private final EvaluatorSettings settings;
+    private final int guesses;
     private final Participants participants;
     private final StoredWriteSets stored;
     private final LogClock clock;
@@ -80,6 +86,7 @@ public final class Coordinator {
      * @param store reads the newest rows of the coordinator's own store
      * @param term the Raft term of this primary
      * @param partitions the table's partitions as the node knows them now; complete, and possibly stale
+     * @param guesses at least 0. A node passes {@link #GUESSES}, and a simulator also fewer, to reach last attempts often
      * @throws RowReader.Failure if the store cannot be read
      */
     public Coordinator(
@@ -87,7 +94,9 @@ public final class Coordinator {
             ApplyStateRecord applied,
             long term,
             EvaluatorSettings settings,
-            Supplier<SlotMap> partitions) {
+            Supplier<SlotMap> partitions,
+            int guesses) {
+        this.guesses = guesses;
         this.store = store;
         this.settings = settings;
         var writeSets = StoredWriteSets.read(store);
@@ -123,18 +132,19 @@ public final class Coordinator {
         clock.advanceToMicros(nowMicros);
         sessions.evictUnused(clock.millis());
         var capacity = new EntryBuilder.Capacity(maxBytes, maxOperations);
-        state = new Evaluating(new TurnEvaluator(requests, capacity, tail, clock, sessions, participants, settings));
+        state = new Evaluating(new Turn(requests, capacity, tail, clock, sessions, participants, settings, guesses));
     }
 
     /**
      * Evaluates as far as the responses so far allow, and returns the messages that are due.
      *
+     * @param launcher must have the attempt run on another thread, or after this call has returned
      * @throws Invariant.Broken if Aitta has a bug that is not confined to one operation. The coordinator must then be
      *     discarded
      */
-    public List<TurnMessage> proceed(long nowMicros) {
+    public List<TurnMessage> proceed(Consumer<WaitingAttempt> launcher) {
         var messages = new ArrayList<TurnMessage>();
-        if (state instanceof Evaluating evaluating && evaluating.turn.proceed(messages, nowMicros)) {
+        if (state instanceof Evaluating evaluating && evaluating.turn.proceed(messages, launcher)) {
             state = new Evaluated(evaluating.turn);
         }
         if (!linger.holdsBack(nanos())) {
@@ -191,17 +201,17 @@ public final class Coordinator {
 
     /** Takes the one response to a message that {@link #proceed} has returned. */
     public void onResponse(TurnMessage.Response response) {
-        var rows = state instanceof Evaluating evaluating ? evaluating.turn.rows() : null;
+        var turn = state instanceof Evaluating evaluating ? evaluating.turn : null;
         if (response instanceof TurnMessage.Stepped stepped) {
             if (participants.onStepped(stepped, nanos())) {
-                requireNonNull(rows, "locks are granted outside of an evaluation")
+                requireNonNull(turn, "locks are granted outside of an evaluation")
                         .onGranted(stepped);
             }
         } else if (response.request() instanceof TurnMessage.SendStep step) {
             participants.onFailure(step, ((TurnMessage.Failed) response).why(), nanos());
-        } else if (rows != null) {
+        } else if (turn != null) {
             var found = response instanceof TurnMessage.RowsRead read ? read.rows() : null;
-            rows.onRead((TurnMessage.ReadRows) response.request(), found, nanos());
+            turn.onRead((TurnMessage.ReadRows) response.request(), found);
         }
     }
 

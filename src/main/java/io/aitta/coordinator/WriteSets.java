@@ -1,4 +1,4 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
@@ -15,18 +15,18 @@ import java.util.TreeMap;
  * Divides what a turn has written among the partitions. Every partition that has granted locks gets a write set, if
  * only to raise its time: a key that the turn has found expired must not reappear there. Not thread-safe.
  */
-public final class WriteSets {
+final class WriteSets {
 
     private final TurnRows rows;
     private final Map<Integer, TurnWrites.Builder> byPartition = new TreeMap<>();
 
     /** @param rows of a turn that takes no more locks */
-    public WriteSets(TurnRows rows) {
+    WriteSets(TurnRows rows) {
         this.rows = rows;
         rows.lockedPartitions().forEach(partition -> byPartition.put(partition, TurnWrites.newBuilder()));
     }
 
-    public void add(Change change) {
+    void add(Change change) {
         if (change.hasFollowing()) {
             rows.partitionsOf(SlotRanges.decode(change.getSlots())).forEach(partition -> of(partition)
                     .addChanges(change.toBuilder().clearSlots()));
@@ -41,7 +41,7 @@ public final class WriteSets {
     }
 
     /** Adds an outcome to the write session that the partition of the operation's first key keeps. */
-    public void add(ByteString firstKey, SessionRecord outcome) {
+    void add(ByteString firstKey, SessionRecord outcome) {
         of(rows.partitionOf(firstKey)).addSessions(outcome);
     }
 
@@ -54,7 +54,7 @@ public final class WriteSets {
     }
 
     /** The write sets by partition, given the coordinator's revision and time after the turn. */
-    public Map<Integer, TurnWrites> build(TurnNumber turn, long revision, long timestampMillis, long shownMicros) {
+    Map<Integer, TurnWrites> build(TurnNumber turn, long revision, long timestampMillis, long shownMicros) {
         int visible =
                 (int) byPartition.values().stream().filter(WriteSets::isVisible).count();
         var built = new TreeMap<Integer, TurnWrites>();

@@ -1,4 +1,4 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import java.util.OptionalLong;
 
@@ -10,7 +10,7 @@ import java.util.OptionalLong;
  * a row. But if no batch comes, requests for the locked keys have waited in vain. So the coordinator lingers only after a
  * series of quick batches, and each disappointment doubles the length that the series must have. Not thread-safe.
  */
-public final class Linger {
+final class Linger {
 
     /** The bounds of {@link #quickNanos}. */
     private static final long MIN_QUICK_NANOS = 5_000_000;
@@ -37,12 +37,12 @@ public final class Linger {
     private long quickNanos;
 
     /** @param turnNanos how long the turn has taken */
-    public void onCommit(long turnNanos, long nowNanos) {
+    void onCommit(long turnNanos, long nowNanos) {
         quickNanos = Math.max(MIN_QUICK_NANOS, Math.min(turnNanos / 2, MAX_QUICK_NANOS));
         committedNanos = OptionalLong.of(nowNanos);
     }
 
-    public void onBatch(long nowNanos) {
+    void onBatch(long nowNanos) {
         // A late batch that finds the Steps still held back has been worth the wait.
         boolean isQuick = committedNanos.isPresent() && (series >= requiredSeries || isEarly(nowNanos));
         series = isQuick ? series + 1 : 0;
@@ -53,7 +53,7 @@ public final class Linger {
     }
 
     /** Whether the Steps that only release locks must wait. The caller must ask again soon. */
-    public boolean holdsBack(long nowNanos) {
+    boolean holdsBack(long nowNanos) {
         if (committedNanos.isEmpty() || series < requiredSeries) {
             return false;
         } else if (isEarly(nowNanos)) {

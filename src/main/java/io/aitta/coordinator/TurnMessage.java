@@ -1,4 +1,4 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.RowsRequest;

@@ -1,4 +1,4 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import java.util.Arrays;
 import java.util.Comparator;
@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The rows that a turn has received from the partitions, and which absences it knows. The rows are locked, so they
- * stay valid until the turn ends. Not thread-safe.
+ * stay valid until the turn ends, and a row that was evicted can be fetched again. Not thread-safe.
  */
 final class RowCopy {
 
@@ -20,6 +20,9 @@ final class RowCopy {
     /** The heap that a row takes beyond its key and its value: a tree entry and two array headers. */
     private static final int ROW_OVERHEAD = 80;
 
+    /** Several responses fit, however low the size limit of requests is. */
+    private static final long MIN_CAPACITY_BYTES = 8 << 20;
+
     /** How far a visit has come. */
     sealed interface Visit {
         /** @param isStopped whether the visitor has stopped the iteration before the end of the range */
@@ -29,13 +32,39 @@ final class RowCopy {
         record Missing(byte[] from, byte[] to) implements Visit {}
     }
 
-    /** Rows, or {@link #ABSENT}. */
-    private final TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
+    /** Rows, or {@link #ABSENT}. An eviction replaces the map, so that a visit in progress keeps its rows. */
+    private TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
 
     /** The ranges of which all rows are known, from key (inclusive) to value (exclusive). They never touch. */
     private final TreeMap<byte[], byte[]> ranges = new TreeMap<>(ORDER);
 
     private long heapBytes;
+    private long capacityBytes = MIN_CAPACITY_BYTES;
+
+    void raiseCapacity(long bytes) {
+        capacityBytes = Math.max(capacityBytes, bytes);
+    }
+
+    long capacityBytes() {
+        return capacityBytes;
+    }
+
+    boolean isFull() {
+        return heapBytes >= capacityBytes;
+    }
+
+    boolean isHalfFull() {
+        return heapBytes >= capacityBytes / 2;
+    }
+
+    /** Forgets all rows. A request that reads this much rarely returns to many of them. */
+    void evictIfFull() {
+        if (isFull()) {
+            rows = new TreeMap<>(ORDER);
+            ranges.clear();
+            heapBytes = 0;
+        }
+    }
 
     void put(byte[] key, byte[] rowOrAbsent) {
         if (rows.put(key, rowOrAbsent) == null) {
@@ -57,14 +86,27 @@ final class RowCopy {
     /** The row, {@link #ABSENT}, or null if that is not known. */
     byte @Nullable [] get(byte[] key) {
         byte[] row = rows.get(key);
-        if (row != null) {
-            return row;
-        }
-        var range = ranges.floorEntry(key);
-        return range != null && ORDER.compare(key, range.getValue()) < 0 ? ABSENT : null;
+        return row == null && isInKnownRange(key) ? ABSENT : row;
     }
 
-    /** Visits the rows of a range as far as they are known without a gap. */
+    private boolean isInKnownRange(byte[] key) {
+        var range = ranges.floorEntry(key);
+        return range != null && isBefore(key, range.getValue());
+    }
+
+    /** Where the unknown rows before {@code key} begin, but not before {@code min}. At least {@code key} if there are none. */
+    byte[] gapStart(byte[] key, byte[] min) {
+        var before = ranges.lowerEntry(key);
+        return before == null ? min : later(min, before.getValue());
+    }
+
+    /** Where the unknown rows from {@code key} on end, but not after {@code max}. At most {@code key} if there are none. */
+    byte[] gapEnd(byte[] key, byte[] max) {
+        byte[] next = isInKnownRange(key) ? key : ranges.higherKey(key);
+        return next != null && isBefore(next, max) ? next : max;
+    }
+
+    /** Visits the rows of a range as far as they are known without a gap. The visitor may add and evict rows. */
     Visit visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         if (ORDER.compare(from, to) >= 0) {
             return new Visit.Ended(false);
@@ -75,11 +117,8 @@ final class RowCopy {
         }
         byte[] knownFrom = later(from, range.getKey());
         byte[] knownTo = isBefore(to, range.getValue()) ? to : range.getValue();
-        var known = rows.subMap(knownFrom, true, knownTo, false);
-        for (var row : (reverse ? known.descendingMap() : known).entrySet()) {
-            if (row.getValue() != ABSENT && !visitor.test(row.getKey(), row.getValue())) {
-                return new Visit.Ended(true);
-            }
+        if (visitKnown(knownFrom, knownTo, reverse, visitor)) {
+            return new Visit.Ended(true);
         }
         if (isBefore(from, knownFrom)) {
             return new Visit.Missing(from, knownFrom);
@@ -87,8 +126,25 @@ final class RowCopy {
         return isBefore(knownTo, to) ? new Visit.Missing(knownTo, to) : new Visit.Ended(false);
     }
 
-    int size() {
-        return rows.size();
+    private boolean visitKnown(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+        var all = rows;
+        var ascending = all.subMap(from, true, to, false);
+        var known = reverse ? ascending.descendingMap() : ascending;
+        for (var remaining = known.entrySet().iterator(); remaining.hasNext(); ) {
+            var row = remaining.next();
+            int sizeBefore = all.size();
+            if (row.getValue() != ABSENT && !visitor.test(row.getKey(), row.getValue())) {
+                return true;
+            } else if (all.size() != sizeBefore) {
+                remaining = known.tailMap(row.getKey(), false).entrySet().iterator();
+            }
+        }
+        return false;
+    }
+
+    /** The heap for each row so far; at least 1. */
+    int averageRowBytes() {
+        return (int) (1 + heapBytes / (1 + rows.size()));
     }
 
     long heapBytes() {

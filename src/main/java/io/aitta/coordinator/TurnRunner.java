@@ -1,12 +1,23 @@
-package io.aitta.kv;
+package io.aitta.coordinator;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.Deduplicator;
+import io.aitta.kv.Delayed;
+import io.aitta.kv.EntryBuilder;
+import io.aitta.kv.EvaluatorSettings;
+import io.aitta.kv.Execution;
+import io.aitta.kv.LogClock;
+import io.aitta.kv.LogTail;
+import io.aitta.kv.Trials;
+import io.aitta.kv.Verdict;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
-import io.aitta.kv.turns.TurnRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionRecord;
@@ -16,15 +27,17 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the operations of one turn over the {@link TurnRows}, each completely or not at all. An operation that misses a
- * lock or a row is rolled back, and runs again when the row has arrived. The operations before it stay valid, because the
- * turn keeps its locks.
+ * Makes single attempts and trials of a turn's operations. The operations see the whole table as one partition, through
+ * the same {@link EntryBuilder} as anywhere else. An attempt that misses a lock or a row is rolled back, with the clock, so that
+ * the next attempt repeats it. The operations before it stay valid, because the turn keeps its locks.
  *
- * <p>Not thread-safe.
+ * <p>The verdict {@link #MISSED} asks for another attempt, and {@link Delayed#KEY_LOCKED} sets an operation aside
+ * for a partition that is down. Not thread-safe.
  */
 final class TurnRunner {
 
@@ -37,20 +50,8 @@ final class TurnRunner {
     /** The heap for the rows of a turn that needs no claim of {@link WorkMemory}. */
     private static final long UNCLAIMED_BYTES = 256 << 10;
 
-    /** What has become of one run of an operation. */
-    sealed interface Result {
-        /** @param outcome a serialized {@code aitta.record.v1.Outcome}, which the entry has admitted */
-        record Answered(byte[] outcome) implements Result {}
-
-        /** The operation needs a partition that is down. It has had no effect, and its lane sends it again. */
-        record SetAside() implements Result {}
-
-        /** The operation needs locks or rows, which are recorded as needed. */
-        record Stalled() implements Result {}
-
-        /** The entry must end before the operation. */
-        record Cut(WriteDelay reason) implements Result {}
-    }
+    /** The operation needs locks or rows, which are recorded as needed. */
+    static final Delayed MISSED = Delayed.COLD_ROWS;
 
     /** Identifies an operation among the attempts in one turn. */
     private record SessionItem(ByteString client, long sequence, int item) {
@@ -62,45 +63,110 @@ final class TurnRunner {
     /** An outcome for the write session in the partition of {@code firstKey}. */
     record Remembered(ByteString firstKey, SessionRecord record) {}
 
-    private final EntryBuilder entry;
+    final EntryBuilder entry;
     private final TurnRows rows;
+    private final TurnReader reader;
+    private final MeteredRows metered;
+    private final LogClock clock;
+    private final TimeLimit timeLimit;
+
+    /** For the entry, the rows and the trials. A second claim could wait for the first for ever. */
     private final WorkMemory.Claim claim;
+
     private final Set<ByteString> writtenKeys = new HashSet<>();
     private final Map<SessionItem, Remembered> remembered = new LinkedHashMap<>();
 
     /** The part of the {@link #claim} that covers the {@link #rows}. */
     private long claimedForRows;
 
-    /** @param claim the claim of the entry. A second claim could wait for the first for ever */
-    TurnRunner(EntryBuilder entry, TurnRows rows, WorkMemory.Claim claim) {
-        this.entry = entry;
+    /** How often waiting attempts have read from other nodes. */
+    private int roundTrips;
+
+    TurnRunner(
+            TurnRows rows, EntryBuilder.Capacity capacity, LogTail tail, LogClock clock, EvaluatorSettings settings) {
         this.rows = rows;
-        this.claim = claim;
+        this.clock = clock;
+        timeLimit = settings.timeLimit();
+        claim = settings.workMemory().claim();
+        reader = new TurnReader(rows, 0);
+        metered = meter(reader);
+        entry = EntryBuilder.ofTable(tail, capacity, metered, claim, clock, settings, rows::followingByPartition);
+    }
+
+    private MeteredRows meter(RowReader base) {
+        return MeteredRows.ofEntry(base, SlotRange.ALL, timeLimit, claim, false, Optional.empty());
+    }
+
+    int roundTrips() {
+        return roundTrips;
     }
 
     Collection<Remembered> remembered() {
         return remembered.values();
     }
 
-    Result run(TurnOperation operation, long nowNanos) {
+    /**
+     * Runs an operation only to record the locks and rows that it is likely to need.
+     *
+     * @param guesses how many missing rows or ranges count as empty
+     */
+    void runTrial(TurnOperation operation, long guesses, long maxNanos) {
+        long claimedBefore = claim.bytes();
+        var guessed = meter(metered.batch().over(new TurnReader(rows, guesses)));
+        guessed.allow(new MeteredRows.Allowance(0, maxNanos, true));
+        Trials.run(operation.operation(), guessed, entry.revision(), clock);
+        claim.reduceTo(claimedBefore);
+    }
+
+    /** Like {@link #attempt}, but blocks while it reads the missing rows of locked keys from {@code source}. */
+    Verdict attemptWaiting(Attempts attempts, RowSource source) {
+        var fetcher = new RowFetcher(
+                source, rows, timeLimit.clock(), () -> attempts.nanosLeft(metered.earnedNanos()), this::claimRows);
+        var verdict = reader.waitingFor(fetcher, () -> attempt(attempts));
+        roundTrips += fetcher.roundTrips();
+        return verdict;
+    }
+
+    /** Runs an operation once, completely or not at all. */
+    Verdict attempt(Attempts attempts) {
+        var clockBefore = clock.copy();
+        long claimedForChanges = claim.bytes() - claimedForRows;
         rows.beginOperation();
+        metered.allow(attempts.begin());
+        var verdict = run(attempts);
+        // The entry releases its claim when its first operation fails.
+        claimedForRows = Math.min(claimedForRows, claim.bytes());
+        if (!verdict.equals(MISSED)) {
+            return verdict;
+        }
+        clock.restore(clockBefore);
+        claim.reduceTo(claimedForChanges + claimedForRows);
+        attempts.onMiss(rows.wantsLocks(), metered.earnedNanos());
+        return rows.unavailable()
+                .map(this::goWithout)
+                .orElseGet(() -> attempts.nanosLeft(0) > 0 ? MISSED : entry.answer(attempts.timedOut()));
+    }
+
+    private Verdict run(Attempts attempts) {
+        var operation = attempts.operation;
         if (!operation.need(rows)) {
-            return stalled(nowNanos);
+            return MISSED;
         }
         var known = knownOutcome(operation);
         if (!known.isEmpty()) {
-            return answer(known.toByteArray());
+            return entry.answer(known.toByteArray());
         }
-        if (!claimRows()) {
-            return new Result.Cut(WriteDelay.NO_WORK_MEMORY);
+        try {
+            claimRows();
+        } catch (WorkMemory.Exhausted busy) {
+            return Delayed.NO_WORK_MEMORY;
         }
         var execution = execute(operation);
-        if (execution instanceof Execution.Ran ran) {
-            return keep(operation, ran.outcome(), nowNanos);
-        } else if (execution instanceof Delayed delayed) {
-            return delayed.reason() == WriteDelay.COLD_ROWS ? stalled(nowNanos) : new Result.Cut(delayed.reason());
+        if (execution instanceof Execution.Failed failed) {
+            boolean isTooSlow = failed.rejection().getRejected().getReason() == ErrorReason.REQUEST_TOO_SLOW;
+            return entry.answer(isTooSlow ? attempts.timedOut() : failed.rejection());
         }
-        return answer(((Execution.Failed) execution).rejection().toByteArray());
+        return execution instanceof Execution.Ran ran ? keep(operation, ran.outcome()) : (Delayed) execution;
     }
 
     private Execution execute(TurnOperation operation) {
@@ -131,45 +197,36 @@ final class TurnRunner {
                 : Deduplicator.reused(session.getStamp()).toByteString();
     }
 
-    private boolean claimRows() {
-        // The entry releases its claim when its first operation fails.
-        claimedForRows = Math.min(claimedForRows, claim.bytes());
-        long more = rows.heapBytes() - UNCLAIMED_BYTES - claimedForRows;
+    /** @throws WorkMemory.Exhausted if the node cannot spare the memory for the turn's rows */
+    private void claimRows() {
+        long more = rows.copy.heapBytes() - UNCLAIMED_BYTES - claimedForRows;
         if (more > 0) {
-            try {
-                claim.add(more);
-            } catch (WorkMemory.Exhausted busy) {
-                return false;
-            }
+            claim.add(more);
             claimedForRows += more;
         }
-        return true;
     }
 
-    private Result stalled(long nowNanos) {
-        var down = rows.unavailable().orElse(null);
-        if (down == null) {
-            return new Result.Stalled();
-        }
+    private Verdict goWithout(TurnRows.Unavailable down) {
+        long nowNanos = timeLimit.clock().getAsLong();
         if (nowNanos - down.sinceNanos() < OUTAGE_GRACE_NANOS) {
-            return new Result.SetAside();
+            return Delayed.KEY_LOCKED;
         }
-        return reject(
+        return entry.answer(Rejected.outcome(
                 ErrorReason.NO_QUORUM,
                 "the request needs partition " + down.partition() + ", which has been unavailable for "
                         + (nowNanos - down.sinceNanos()) / 1_000_000_000 + " s: " + down.why()
-                        + ". The request had no effect; 'aitta check' shows what the partition lacks");
+                        + ". The request had no effect; 'aitta check' shows what the partition lacks"));
     }
 
     /** Keeps the writes of an operation that has run to its end, if they are locked, allowed, and fit. */
-    private Result keep(TurnOperation operation, Outcome result, long nowNanos) {
+    private Verdict keep(TurnOperation operation, Outcome result) {
         boolean isLocked = true;
         for (var change : entry.ownChanges()) {
             isLocked &= change.hasFollowing() || rows.needLocksFor(change);
         }
         if (!isLocked) {
             entry.rollBack();
-            return stalled(nowNanos);
+            return MISSED;
         }
         byte[] outcome =
                 result.toBuilder().addAllLockedAt(rows.lockedAt()).build().toByteArray();
@@ -177,18 +234,18 @@ final class TurnRunner {
         var rejection = rejectionOf(operation, outcome);
         if (rejection != null) {
             entry.rollBack();
-            return answer(rejection.toByteArray());
+            return entry.answer(rejection);
         }
         var keys = entry.ownChanges().stream().map(Change::getKey).toList();
         if (!entry.keep(outcome, session == null ? 0 : session.getSerializedSize() + outcome.length)) {
-            return new Result.Cut(WriteDelay.ENTRY_FULL);
+            return Delayed.ENTRY_FULL;
         }
         writtenKeys.addAll(keys);
         if (session != null) {
             var record = session.toBuilder().setOutcome(UnsafeByteOperations.unsafeWrap(outcome));
             remembered.put(new SessionItem(session.getStamp()), new Remembered(operation.firstKey(), record.build()));
         }
-        return new Result.Answered(outcome);
+        return new Verdict.Answered(outcome, false);
     }
 
     private @Nullable Outcome rejectionOf(TurnOperation operation, byte[] outcome) {
@@ -208,14 +265,8 @@ final class TurnRunner {
                 : Rejected.resultsTooLarge(SizeLimits.MAX_REQUEST / 2).outcome();
     }
 
-    Result reject(ErrorReason reason, String message) {
-        return answer(Rejected.outcome(reason, message).toByteArray());
-    }
-
-    /** Admits the outcome of an operation that has no writes. */
-    Result answer(byte[] outcome) {
-        return entry.answer(outcome) instanceof Delayed delayed
-                ? new Result.Cut(delayed.reason())
-                : new Result.Answered(outcome);
+    /** Releases the memory of the entry and of the rows. */
+    void close() {
+        claim.close();
     }
 }

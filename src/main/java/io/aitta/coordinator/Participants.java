@@ -1,8 +1,8 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import io.aitta.common.SlotMap;
-import io.aitta.kv.turns.TurnMessage.SendStep;
-import io.aitta.kv.turns.TurnMessage.Stepped;
+import io.aitta.coordinator.TurnMessage.SendStep;
+import io.aitta.coordinator.TurnMessage.Stepped;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.List;
@@ -17,7 +17,7 @@ import java.util.function.Supplier;
  * <p>Invariant: the current turn ends only when its log entry is committed. Otherwise a Step of the next turn could
  * release locks whose write set is still to come. Not thread-safe.
  */
-public final class Participants {
+final class Participants {
 
     private final Map<Integer, Participant> byId = new TreeMap<>();
     private final Supplier<SlotMap> topology;
@@ -31,7 +31,7 @@ public final class Participants {
      * @param topology the table's partitions as the node knows them now
      * @param stored the write sets that earlier primaries have stored, by partition
      */
-    public Participants(long term, Supplier<SlotMap> topology, Map<Integer, TurnWrites> stored) {
+    Participants(long term, Supplier<SlotMap> topology, Map<Integer, TurnWrites> stored) {
         this.topology = topology;
         turn = TurnNumber.newBuilder().setTerm(term).setCounter(1).build();
         stored.forEach((partition, writes) -> of(partition).owe(writes, 0));
@@ -45,30 +45,30 @@ public final class Participants {
         return topology.get();
     }
 
-    public TurnNumber turn() {
+    TurnNumber turn() {
         return turn;
     }
 
     /** Begins the next turn, now that the current turn is committed with these write sets. */
-    public void committed(Map<Integer, TurnWrites> writeSets) {
+    void committed(Map<Integer, TurnWrites> writeSets) {
         writeSets.forEach((partition, writes) -> of(partition).owe(writes, turn.getCounter()));
         turn = turn.toBuilder().setCounter(turn.getCounter() + 1).build();
     }
 
     /** Handles a partition's request for a Step. Its locks may be those of an earlier primary's unfinished turn. */
-    public void onStepWanted(int partition) {
+    void onStepWanted(int partition) {
         of(partition).mayHoldLocksOf(0);
     }
 
     /** Adds the Steps that are due to {@code messages}. */
-    public void addSteps(List<TurnMessage> messages, long nowNanos) {
+    void addSteps(List<TurnMessage> messages, long nowNanos) {
         for (var participant : byId.values()) {
             participant.nextStep(turn, nowNanos).ifPresent(messages::add);
         }
     }
 
     /** Returns whether the response grants the locks that the current turn waits for. */
-    public boolean onStepped(Stepped response, long nowNanos) {
+    boolean onStepped(Stepped response, long nowNanos) {
         int partition = response.request().partition();
         var participant = of(partition);
         boolean wasDown = participant.outage() != null;
@@ -78,23 +78,23 @@ public final class Participants {
         return grants;
     }
 
-    public void onFailure(SendStep step, String why, long nowNanos) {
+    void onFailure(SendStep step, String why, long nowNanos) {
         of(step.partition()).onFailure(step, why, nowNanos);
     }
 
     /** Whether a partition that was down has responded since the last call. */
-    public boolean takeRecovery() {
+    boolean takeRecovery() {
         boolean result = hasRecovery;
         hasRecovery = false;
         return result;
     }
 
-    public boolean hasUnacknowledgedWrites(int partition) {
+    boolean hasUnacknowledgedWrites(int partition) {
         return of(partition).hasUnacknowledgedWrites();
     }
 
     /** The size of the write sets that are kept in memory until their partitions acknowledge them. */
-    public long unacknowledgedBytes() {
+    long unacknowledgedBytes() {
         long bytes = 0;
         for (var participant : byId.values()) {
             bytes += participant.unacknowledgedBytes();
@@ -103,7 +103,7 @@ public final class Participants {
     }
 
     /** Whether some partition has a Step in flight, or needs one. */
-    public boolean isBusy() {
+    boolean isBusy() {
         return byId.values().stream().anyMatch(participant -> participant.isBusy(turn));
     }
 }

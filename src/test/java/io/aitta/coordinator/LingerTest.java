@@ -1,8 +1,7 @@
-package io.aitta.kv;
+package io.aitta.coordinator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.kv.turns.Linger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 

@@ -1,4 +1,4 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
@@ -31,7 +31,7 @@ public final class StoredWriteSets {
     private final Set<Integer> partitions;
 
     /** @param stored what {@link #read} has returned */
-    public StoredWriteSets(Map<Integer, TurnWrites> stored) {
+    StoredWriteSets(Map<Integer, TurnWrites> stored) {
         partitions = new TreeSet<>(stored.keySet());
     }
 
@@ -53,7 +53,7 @@ public final class StoredWriteSets {
     }
 
     /** The changes that store a turn's write sets, and delete the acknowledged ones. */
-    public List<Change> update(Map<Integer, TurnWrites> writeSets, Participants participants) {
+    List<Change> update(Map<Integer, TurnWrites> writeSets, Participants participants) {
         var changes = new ArrayList<Change>();
         var obsolete = new TreeSet<>(partitions);
         obsolete.removeIf(participants::hasUnacknowledgedWrites);
@@ -72,7 +72,7 @@ public final class StoredWriteSets {
     }
 
     /** Whether the next entry would delete a write set. */
-    public boolean hasObsolete(Participants participants) {
+    boolean hasObsolete(Participants participants) {
         return !partitions.stream().allMatch(participants::hasUnacknowledgedWrites);
     }
 

@@ -1,20 +1,23 @@
-package io.aitta.kv.turns;
+package io.aitta.coordinator;
 
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
+import io.aitta.coordinator.Participant.Outage;
+import io.aitta.coordinator.TurnMessage.ReadRows;
+import io.aitta.kv.rows.FieldKey;
+import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
-import io.aitta.kv.turns.Participant.Outage;
-import io.aitta.kv.turns.TurnMessage.ReadRows;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.TurnNumber;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -25,7 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What one turn holds in one partition, and what it still needs from there. Needs are added only while the turn waits
- * for nothing. They are then met by at most one Step, followed by any number of reads. Not thread-safe.
+ * for nothing. They are then met by at most one Step, followed by any number of reads. Only {@link #proceed} and {@link #reportOutage} use the
+ * {@link Participant}, so a {@link WaitingAttempt} may call the other methods on its own thread. Not thread-safe.
  */
 final class Holding {
 
@@ -46,8 +50,12 @@ final class Holding {
         RETRY
     }
 
+    /** The row keys from {@code from} (inclusive) to {@code to} (exclusive). */
+    record Span(byte[] from, byte[] to) {}
+
     final Participant participant;
     final SlotRange slots;
+    private final TurnNumber turn;
 
     private final Set<ByteString> locked = new HashSet<>();
     private boolean isAllLocked;
@@ -74,12 +82,20 @@ final class Holding {
     private long sinceNanos;
 
     private long retryAtNanos;
-    private @Nullable ReadRows read;
+
+    /** The last read that {@link #proceed} has sent, and its rows; null until then. */
+    private @Nullable ReadRows sent;
+
+    private WantedRows.@Nullable Read read;
+
+    /** Whether a read has found the {@link #outage}, and the participant has not been told yet. */
+    private boolean hasUnreportedOutage;
 
     /** Why the turn asks this partition for nothing more; null if it may. What the turn holds stays valid. */
     private @Nullable Outage outage;
 
-    Holding(Participant participant, SlotRange slots) {
+    Holding(Participant participant, SlotRange slots, TurnNumber turn) {
+        this.turn = turn;
         this.participant = participant;
         this.slots = slots;
         outage = participant.outage();
@@ -87,15 +103,62 @@ final class Holding {
 
     // ---- needs: each method returns whether the need is met, and otherwise records it -----------------------------
 
+    /** A key that is not locked yet also has its row fetched, unless the Step's response has that row. */
     boolean needKey(ByteString key) {
         if (isAllLocked || locked.contains(key)) {
             return true;
         }
+        wantedRows.add(RowLayout.value(key));
         if (!wantsAll && wantedKeys.add(key)) {
             keyBytes += key.size();
             wantsAll = locked.size() + wantedKeys.size() > MAX_KEYS || keyBytes > MAX_KEY_BYTES;
         }
         return false;
+    }
+
+    /** Needs the lock that covers a row. */
+    boolean needLockOf(byte[] rowKey) {
+        return isAllLocked || ownerOf(rowKey).map(this::needKey).orElseGet(this::needAll);
+    }
+
+    /** Needs the lock that covers the rows from {@code from} (inclusive) to {@code to} (exclusive). */
+    boolean needLockOf(byte[] from, byte[] to) {
+        boolean isOfOneKey = !isAllLocked
+                && elementsAround(from)
+                        .filter(span -> Arrays.compareUnsigned(to, span.to) <= 0)
+                        .isPresent();
+        return isOfOneKey ? needLockOf(from) : needAll();
+    }
+
+    /** The rows of the same type around a locked row that are locked too; empty if the lock covers only that row. */
+    Optional<Span> lockedAround(byte[] rowKey) {
+        int bucket = RowLayout.bucketOf(rowKey);
+        byte type = RowLayout.typeOf(rowKey);
+        return isAllLocked
+                ? Optional.of(new Span(RowLayout.start(bucket, type), RowLayout.end(bucket, type)))
+                : elementsAround(rowKey);
+    }
+
+    /** The key whose lock covers a row; empty if only a lock on the whole partition does. */
+    private static Optional<ByteString> ownerOf(byte[] rowKey) {
+        return switch (RowLayout.typeOf(rowKey)) {
+            case RowLayout.VALUE -> Optional.of(RowLayout.keyIn(rowKey));
+            case RowLayout.FIELD -> FieldKey.keyOf(RowLayout.keyIn(rowKey));
+            default -> Optional.empty();
+        };
+    }
+
+    /** The rows of all elements of a collection, given one such row; empty for any other row. */
+    private static Optional<Span> elementsAround(byte[] rowKey) {
+        int bucket = RowLayout.bucketOf(rowKey);
+        return ownerOf(rowKey)
+                .filter(key -> RowLayout.typeOf(rowKey) == RowLayout.FIELD)
+                .map(key -> new Span(
+                        RowLayout.row(bucket, RowLayout.FIELD, FieldKey.prefixOf(key)),
+                        RowLayout.row(
+                                bucket,
+                                RowLayout.FIELD,
+                                FieldKey.boundOf(KeySpan.ofKey(key).to()))));
     }
 
     boolean isAllLocked() {
@@ -134,9 +197,18 @@ final class Holding {
 
     // ---- requests and responses -----------------------------------------------------------------------------------
 
-    /** Asks for what is needed, and gives up on a partition that has taken too long. Returns a read to send. */
-    Optional<ReadRows> proceed(TurnNumber turn, long nowNanos) {
-        if (awaits != Awaits.NOTHING && nowNanos - sinceNanos > participant.waitNanos()) {
+    /**
+     * Asks for what is needed, and stops waiting for a partition that has taken too long. Returns a read to send.
+     *
+     * @param fetchesRows false to wait only for locks. The rows then stay wanted
+     */
+    Optional<ReadRows> proceed(boolean fetchesRows, long nowNanos) {
+        reportOutage();
+        if (!fetchesRows && awaits != Awaits.LOCKS) {
+            awaits = Awaits.NOTHING;
+        }
+        // A read may be large, or wait for the disk. It counts against the partition only once it has failed.
+        if ((awaits == Awaits.LOCKS || awaits == Awaits.RETRY) && nowNanos - sinceNanos > participant.waitNanos()) {
             participant.markDown("it has not responded for " + (nowNanos - sinceNanos) / 1_000_000 + " ms", nowNanos);
         }
         if (outage == null) {
@@ -150,17 +222,46 @@ final class Holding {
             participant.want(wantedLocks());
             awaits = Awaits.LOCKS;
             sinceNanos = nowNanos;
-        } else if (awaits == Awaits.NOTHING && !wantedRows.isEmpty()
+        } else if (awaits == Awaits.NOTHING && fetchesRows && !wantedRows.isEmpty()
                 || awaits == Awaits.RETRY && nowNanos - retryAtNanos >= 0) {
             sinceNanos = awaits == Awaits.RETRY ? sinceNanos : nowNanos;
             awaits = Awaits.ROWS;
-            read = new ReadRows(participant.id, lockIndex, wantedRows.request(turn));
-            return Optional.of(read);
+            read = wantedRows.next();
+            sent = messageFor(read);
+            return Optional.of(sent);
         }
         return Optional.empty();
     }
 
-    private boolean wantsLocks() {
+    ReadRows messageFor(WantedRows.Read rows) {
+        Invariant.check(grant != null && !wantsLocks(), "a turn reads rows before it has their locks");
+        return new ReadRows(participant.id, lockIndex, rows.toRequest(turn));
+    }
+
+    /** Adds the response to a read to the copy, unless the partition no longer holds the turn's locks. */
+    void receive(WantedRows.Read rows, Rows response, RowCopy copy, long nowNanos) {
+        if (response.getIsUnlocked()) {
+            fail("a later coordinator has released the locks", nowNanos);
+        } else {
+            wantedRows.receive(rows, response, copy);
+        }
+    }
+
+    /** Makes the turn go on without further rows of this partition. */
+    void fail(String why, long nowNanos) {
+        outage = new Outage(nowNanos, why);
+        hasUnreportedOutage = true;
+    }
+
+    /** Tells the participant of a {@link #fail}, so that the lanes are notified when the partition responds again. */
+    void reportOutage() {
+        if (hasUnreportedOutage && outage != null) {
+            participant.markDown(outage.why(), outage.sinceNanos());
+            hasUnreportedOutage = false;
+        }
+    }
+
+    boolean wantsLocks() {
         return wantsAll || !wantedKeys.isEmpty() || !wantedWatches.isEmpty() || !wantedSessions.isEmpty();
     }
 
@@ -193,29 +294,27 @@ final class Holding {
         }
         grant = outcome.toBuilder().clearRows().build();
         lockIndex = index;
-        if (step.hasAll()) {
-            // The response has no rows, but the keys that caused the lock are going to be read.
-            wantedKeys.forEach(key -> wantedRows.add(RowLayout.value(key)));
-        }
         forgetWantedLocks();
         wantedRows.removeKnown(copy);
         awaits = Awaits.NOTHING;
     }
 
     /** @param rows null if the read has failed */
-    void onRead(ReadRows sent, @Nullable Rows rows, RowCopy copy, long nowNanos) {
-        if (awaits != Awaits.ROWS || sent != read) {
+    void onRead(ReadRows request, @Nullable Rows rows, RowCopy copy, long nowNanos) {
+        if (awaits != Awaits.ROWS || request != sent) {
             return;
         }
         if (rows == null) {
             awaits = Awaits.RETRY;
             retryAtNanos = nowNanos + Participant.MIN_PAUSE_NANOS;
-        } else if (rows.getIsUnlocked()) {
-            participant.markDown("a later coordinator has released the locks", nowNanos);
         } else {
-            wantedRows.receive(sent.rows(), rows, copy);
+            receive(requireNonNull(read), rows, copy, nowNanos);
             awaits = Awaits.NOTHING;
         }
+    }
+
+    boolean awaitsLocks() {
+        return awaits == Awaits.LOCKS;
     }
 
     boolean isWaiting() {

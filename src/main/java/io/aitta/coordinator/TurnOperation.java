@@ -1,11 +1,11 @@
-package io.aitta.kv;
+package io.aitta.coordinator;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.Operations;
 import io.aitta.kv.rows.SlotRanges;
-import io.aitta.kv.turns.TurnRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.HashField;
@@ -17,18 +17,37 @@ import org.jspecify.annotations.Nullable;
 /**
  * An operation at the coordinator, with what it declares: its keys, its watched keys and its write session.
  *
- * @param encoded the serialized {@code operation}
  * @param keys the declared keys, without the watched ones
  * @param session the operation's place in its client's write session, without an outcome; null if it has none
  */
-record TurnOperation(byte[] encoded, Operation operation, List<ByteString> keys, @Nullable SessionRecord session) {
+record TurnOperation(Operation operation, List<ByteString> keys, @Nullable SessionRecord session) {
 
-    /** Empty if the bytes are not an operation that a coordinator takes. */
-    static Optional<TurnOperation> decode(byte[] encoded) {
-        return OperationType.decode(encoded)
+    /**
+     * Empty if the bytes are not an operation that a coordinator takes.
+     *
+     * @param seed for a Redis request without a seed, as release 0.3.0 sends it
+     */
+    static Optional<TurnOperation> decode(byte[] encoded, long seed) {
+        return Operations.decode(encoded)
                 .filter(operation -> !operation.hasPoll() && !operation.hasStep())
-                .map(operation -> new TurnOperation(
-                        encoded, operation, OperationType.of(operation).keys().apply(operation), sessionOf(operation)));
+                .map(operation ->
+                        new TurnOperation(seeded(operation, seed), Operations.keysOf(operation), sessionOf(operation)));
+    }
+
+    private static Operation seeded(Operation operation, long seed) {
+        return !operation.hasRedis() || DataCommands.seedOf(operation.getRedis()) != 0
+                ? operation
+                : operation.toBuilder()
+                        .setRedis(DataCommands.withSeed(operation.getRedis().toBuilder(), seed))
+                        .build();
+    }
+
+    /** Whether a single partition would serve the operation as a read, which may read any number of bytes. */
+    boolean isRead() {
+        var request = operation.getRedis();
+        return operation.hasRedis()
+                && !request.getTransaction()
+                && DataCommands.definitionOf(request.getCommands(0)).isRead();
     }
 
     private static @Nullable SessionRecord sessionOf(Operation operation) {
@@ -95,8 +114,6 @@ record TurnOperation(byte[] encoded, Operation operation, List<ByteString> keys,
     boolean addsData(Change change) {
         boolean writesValue = change.getKind() == Change.Kind.SET
                 || change.getFieldsList().stream().anyMatch(HashField::hasValue);
-        return writesValue
-                && (Operations.adds(operation)
-                        || operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript));
+        return writesValue && (Operations.adds(operation) || Operations.hasScript(operation));
     }
 }

@@ -1,0 +1,128 @@
+package io.aitta.coordinator;
+
+import io.aitta.common.Invariant;
+import io.aitta.kv.Operations;
+import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.OptionalLong;
+
+/**
+ * Bounds the attempts of one operation, in number and in time. An attempt that misses a lock or a row is rolled back, and
+ * a trial guesses what else the operation needs. The guessing ends after {@link Coordinator#GUESSES}, or after a fifth of the time limit:
+ *
+ * <ul>
+ *   <li>For rows, the later attempts wait for each missing row instead of being rolled back: see {@link WaitingAttempt}.
+ *   <li>For locks, the turn locks the whole table. The next attempt is then the last, because it can miss nothing.
+ * </ul>
+ *
+ * <p>So a command on a few large collections locks only its own keys. All attempts together have one execution time
+ * limit, from the turn's first locks on, and end before the client's deadline. Not thread-safe.
+ */
+final class Attempts {
+
+    private static final int GUESSING_DIVISOR = 5;
+
+    /** A rejection is committed before it is sent. It gets a tenth of the client's remaining time for that, up to this. */
+    private static final long MAX_COMMIT_NANOS = 500_000_000;
+
+    final TurnOperation operation;
+    private final TimeLimit limit;
+    private final int guesses;
+    private final long begunNanos;
+
+    /** The time from {@link #begunNanos} until the client's deadline requires a rejection. */
+    private final long deadlineAfterNanos;
+
+    private int misses;
+    private int lockMisses;
+    private boolean locksTable;
+    private long attemptBegunNanos;
+
+    /** The time that the rolled-back attempts have earned by changing rows, as far as they have used that time. */
+    private long earnedNanos;
+
+    /** @param deadlineNanos when the client stops waiting, on the clock of {@code limit}; empty if unknown */
+    Attempts(TurnOperation operation, int guesses, TimeLimit limit, OptionalLong deadlineNanos) {
+        this.operation = operation;
+        this.guesses = guesses;
+        this.limit = limit;
+        begunNanos = limit.clock().getAsLong();
+        long leftNanos = deadlineNanos.isEmpty() ? Long.MAX_VALUE : deadlineNanos.getAsLong() - begunNanos;
+        deadlineAfterNanos = leftNanos - Math.min(leftNanos / 10, MAX_COMMIT_NANOS);
+    }
+
+    /** Begins an attempt, and returns its limits. */
+    MeteredRows.Allowance begin() {
+        // The wrong guesses of rows, those of locks, and the miss that locks the table.
+        Invariant.check(misses <= 2 * guesses + 1, "an operation is attempted %d times", misses + 1);
+        attemptBegunNanos = limit.clock().getAsLong();
+        return allowance();
+    }
+
+    private MeteredRows.Allowance allowance() {
+        long elapsed = elapsedNanos();
+        long maxNanos = Math.min(deadlineAfterNanos, TimeLimit.MAX_SCRIPT_FACTOR * limit.nanos());
+        return new MeteredRows.Allowance(elapsed - earnedNanos, maxNanos - elapsed, !operation.isRead());
+    }
+
+    /**
+     * Records that an attempt was rolled back.
+     *
+     * @param isOfLock whether the attempt has missed a lock, and not only a row
+     * @param earnedByAttempt see {@link MeteredRows#earnedNanos}
+     */
+    void onMiss(boolean isOfLock, long earnedByAttempt) {
+        misses++;
+        lockMisses += isOfLock ? 1 : 0;
+        earnedNanos += Math.min(earnedByAttempt, limit.clock().getAsLong() - attemptBegunNanos);
+        // A slow script cannot afford to miss a lock at the end of its next attempt.
+        locksTable |= lockMisses > guesses
+                || guessingNanosLeft() <= 0 && (lockMisses > 0 || Operations.hasScript(operation.operation()));
+    }
+
+    /** Whether the next attempt must wait for its missing rows. */
+    boolean waitsForRows() {
+        return misses >= guesses || guessingNanosLeft() <= 0;
+    }
+
+    /** Whether the next attempt needs the locks of all partitions. */
+    boolean locksTable() {
+        return locksTable;
+    }
+
+    /** The remaining time for trials, and for fetching rows in advance. */
+    long guessingNanosLeft() {
+        return Math.min(limit.nanos(), deadlineAfterNanos) / GUESSING_DIVISOR - elapsedNanos();
+    }
+
+    /** @param earnedByAttempt the time that the running attempt has earned; 0 between attempts */
+    long nanosLeft(long earnedByAttempt) {
+        return allowance().nanos(limit, earnedByAttempt);
+    }
+
+    boolean isPastDeadline() {
+        return elapsedNanos() >= deadlineAfterNanos;
+    }
+
+    /** The rejection of an operation whose time is up. */
+    Outcome timedOut() {
+        if (isPastDeadline()) {
+            return Rejected.outcome(
+                    ErrorReason.DEADLINE_EXCEEDED,
+                    "the deadline passed while the request ran across several partitions, and the request had no effect;"
+                            + " try again with a longer deadline, or give its keys one hash tag");
+        }
+        return Rejected.outcome(
+                ErrorReason.REQUEST_TOO_SLOW,
+                "the request exceeded the time limit of " + limit.nanos() / 1_000_000
+                        + " ms, which includes fetching its rows from several partitions, and had no effect; split it,"
+                        + " give its keys one hash tag, or raise aitta.limits.execution-time");
+    }
+
+    private long elapsedNanos() {
+        return limit.clock().getAsLong() - begunNanos;
+    }
+}

@@ -1,0 +1,112 @@
+package io.aitta.coordinator;
+
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Multiset;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.coordinator.WantedRows.Range;
+import io.aitta.coordinator.WantedRows.Read;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongSupplier;
+
+/**
+ * Fetches the rows that one {@link WaitingAttempt} misses, and decides which other rows come with the same response:
+ *
+ * <ul>
+ *   <li>If the missing row was declared or guessed, the next rows that were declared or guessed.
+ *   <li>Otherwise, once a partition has caused many round trips, the locked rows on both sides of the missing row. Those
+ *       are the other elements of its collection, and in a partition that is locked as a whole also the keys with similar names.
+ * </ul>
+ *
+ * <p>Not thread-safe.
+ */
+final class RowFetcher {
+    /** A small request gains nothing from reading ahead, which may have to skip the tombstones of a queue. */
+    private static final int ROUND_TRIPS_BEFORE_READ_AHEAD = 16;
+
+    /** On each side. Reading this much takes about as long as a round trip, so a useless read-ahead doubles the cost. */
+    private static final int READ_AHEAD_ROWS = 128;
+
+    private static final int READ_AHEAD_BYTES = 32 << 10;
+
+    private final RowSource source;
+    private final TurnRows rows;
+    private final LongSupplier clock;
+    private final LongSupplier nanosLeft;
+    private final Runnable claimMemory;
+
+    /** The reads from other nodes so far, by partition. */
+    private final Multiset<Integer> roundTrips = HashMultiset.create();
+
+    /**
+     * @param nanosLeft how much longer the attempt may run
+     * @param claimMemory is called after each response, and may throw {@link io.aitta.kv.space.WorkMemory.Exhausted}
+     */
+    RowFetcher(RowSource source, TurnRows rows, LongSupplier clock, LongSupplier nanosLeft, Runnable claimMemory) {
+        this.source = source;
+        this.rows = rows;
+        this.clock = clock;
+        this.nanosLeft = nanosLeft;
+        this.claimMemory = claimMemory;
+    }
+
+    /** Adds a locked row to the turn's copy. Returns false if the partition is down, or the time is up. */
+    boolean fetch(Holding holding, byte[] rowKey) {
+        var key = UnsafeByteOperations.unsafeWrap(rowKey);
+        return send(
+                holding,
+                holding.wantedRows
+                        .beginningWith(key)
+                        .orElseGet(() -> new Read(List.of(key), readAhead(holding, rowKey, rowKey))));
+    }
+
+    /** Like {@link #fetch(Holding, byte[])}, for the beginning of a locked range: at least one row, if there is any. */
+    boolean fetch(Holding holding, Range range) {
+        return send(holding, holding.wantedRows.beginningWith(range).orElseGet(() -> {
+            var ranges =
+                    readAhead(holding, range.from().toByteArray(), range.to().toByteArray());
+            ranges.add(0, range.inOneResponse());
+            return new Read(List.of(), ranges);
+        }));
+    }
+
+    /** The unknown locked rows just before {@code from}, and from {@code to} on. */
+    private List<Range> readAhead(Holding holding, byte[] from, byte[] to) {
+        var ranges = new ArrayList<Range>(3);
+        // Useless rows must not displace the rows that a trial has found.
+        if (roundTrips.count(holding.participant.id) < ROUND_TRIPS_BEFORE_READ_AHEAD || rows.copy.isHalfFull()) {
+            return ranges;
+        }
+        int count = Math.max(1, Math.min(READ_AHEAD_ROWS, READ_AHEAD_BYTES / rows.copy.averageRowBytes()));
+        holding.lockedAround(from).ifPresent(locked -> {
+            Range.of(rows.copy.gapStart(from, locked.from()), from, true, count).ifPresent(ranges::add);
+            Range.of(to, rows.copy.gapEnd(to, locked.to()), false, count).ifPresent(ranges::add);
+        });
+        return ranges;
+    }
+
+    private boolean send(Holding holding, Read read) {
+        long leftNanos = nanosLeft.getAsLong();
+        if (leftNanos <= 0 || holding.outage() != null) {
+            return false;
+        }
+        var message = holding.messageFor(read);
+        if (!source.isLocal(message.partition(), message.index())) {
+            roundTrips.add(message.partition());
+        }
+        var response = source.read(message, Math.min(leftNanos, message.timeoutNanos()));
+        if (response instanceof TurnMessage.RowsRead found) {
+            rows.copy.evictIfFull();
+            holding.receive(read, found.rows(), rows.copy, clock.getAsLong());
+            claimMemory.run();
+            return holding.outage() == null;
+        } else if (nanosLeft.getAsLong() > 0) {
+            holding.fail(((TurnMessage.Failed) response).why(), clock.getAsLong());
+        }
+        return false;
+    }
+
+    int roundTrips() {
+        return roundTrips.size();
+    }
+}

@@ -1,0 +1,76 @@
+package io.aitta.coordinator;
+
+import static java.util.Objects.requireNonNull;
+
+import io.aitta.kv.Evaluator.Request;
+import io.aitta.kv.Operations;
+import io.aitta.kv.RequestCursor;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.stream.Stream;
+
+/**
+ * The decoded operations of a turn's requests. A turn declares the keys of many operations at once, and runs their trials
+ * together. So a batch takes about as many round trips as its most demanding operation. Not thread-safe.
+ */
+final class TurnBatch {
+    /** The place of an operation: the position of its request, and its position in that request. */
+    private record Place(int request, int operation) {}
+
+    /** The operations that have not been {@linkplain #take taken}, in order. Empty stands for a malformed operation. */
+    private final Map<Place, Optional<TurnOperation>> declared = new LinkedHashMap<>();
+
+    private final List<Request> requests;
+    private final TurnRows rows;
+    private final SplittableRandom seeds;
+
+    /** @param seed differs from that of other turns */
+    TurnBatch(List<Request> requests, TurnRows rows, long seed) {
+        this.requests = requests;
+        this.rows = rows;
+        seeds = new SplittableRandom(seed);
+    }
+
+    /**
+     * Records what the operations declare as needed, from the cursor's request up to the operation that would make the
+     * turn lock too many keys.
+     */
+    void declareFrom(RequestCursor cursor) {
+        for (int request = cursor.responses().size(); request < requests.size(); request++) {
+            var operations = requests.get(request).operations();
+            for (int position = 0; position < operations.size(); position++) {
+                if (rows.hasManyKeys()) {
+                    return;
+                }
+                var decoded = TurnOperation.decode(operations.get(position), seeds.nextLong());
+                declared.put(new Place(request, position), decoded);
+                decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
+                    operation.need(rows);
+                    rows.copy.raiseCapacity(Operations.maxBytes(operation.operation()));
+                });
+            }
+        }
+    }
+
+    /** Whether the cursor's operation belongs to this turn. */
+    boolean has(RequestCursor cursor) {
+        return declared.containsKey(placeOf(cursor));
+    }
+
+    /** Removes the cursor's operation, which this batch must {@linkplain #has have}. Empty if it is malformed. */
+    Optional<TurnOperation> take(RequestCursor cursor) {
+        return requireNonNull(declared.remove(placeOf(cursor)));
+    }
+
+    /** The operations on keys that have not been taken, in order. */
+    Stream<TurnOperation> remaining() {
+        return declared.values().stream().flatMap(Optional::stream).filter(operation -> !operation.isInternal());
+    }
+
+    private static Place placeOf(RequestCursor cursor) {
+        return new Place(cursor.responses().size(), cursor.position());
+    }
+}

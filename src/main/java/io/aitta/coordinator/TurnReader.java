@@ -1,0 +1,108 @@
+package io.aitta.coordinator;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.common.primitives.Ints;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.kv.Verdict;
+import io.aitta.kv.rows.RowReader;
+import java.util.function.BiPredicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rows of a whole table, as the operations of one turn read them. If the turn lacks a row or its lock, the reader
+ * records both as needed. An attempt then ends with {@link NotCached}, while a trial guesses that the row does not exist.
+ * A {@link WaitingAttempt} fetches a locked row instead. Not thread-safe.
+ */
+final class TurnReader implements RowReader {
+    /** The first read of a range fetches this many rows, or {@link #FIRST_BYTES}, whichever is less. */
+    private static final int FIRST_ROWS = 32;
+
+    private static final int FIRST_BYTES = 64 << 10;
+
+    /** A visit that runs out of rows asks for this many times what it has seen, so it needs only a few reads. */
+    private static final int GROWTH = 3;
+
+    /** A row that was guessed before counts as this many guesses, because the trial may be in an endless loop. */
+    private static final int COST_OF_REPEATED_GUESS = 25;
+
+    private final TurnRows rows;
+    private long guessesLeft;
+
+    /** Null except during a {@link WaitingAttempt}. */
+    private @Nullable RowFetcher fetcher;
+
+    /** @param guesses how many missing rows or ranges count as empty; 0 except for a trial */
+    TurnReader(TurnRows rows, long guesses) {
+        this.rows = rows;
+        guessesLeft = guesses;
+    }
+
+    /** Runs an attempt, during which {@code source} fetches the missing rows. */
+    Verdict waitingFor(RowFetcher source, Supplier<Verdict> attempt) {
+        fetcher = source;
+        try {
+            return attempt.get();
+        } finally {
+            fetcher = null;
+        }
+    }
+
+    @Override
+    public byte @Nullable [] get(byte[] key) {
+        var holding = rows.holdingOfRow(key);
+        int wantedBefore = holding.wantedRows.size();
+        byte[] row = rows.copy.get(key);
+        if (row == null && holding.needLockOf(key) && fetcher != null && fetcher.fetch(holding, key)) {
+            row = requireNonNull(rows.copy.get(key), "a response lacks its first row");
+        }
+        if (!rows.note(holding, row != null)) {
+            holding.wantedRows.add(key);
+            guess(holding.wantedRows.size() > wantedBefore);
+        }
+        return row == RowCopy.ABSENT ? null : row;
+    }
+
+    @Override
+    public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+        var holding = rows.holdingOfRow(from);
+        long[] seenRows = {0};
+        long[] seenBytes = {0};
+        BiPredicate<byte[], byte[]> counting = (key, row) -> {
+            seenRows[0]++;
+            seenBytes[0] += key.length + row.length;
+            return visitor.test(key, row);
+        };
+        var visit = rows.copy.visit(from, to, reverse, counting);
+        while (visit instanceof RowCopy.Visit.Missing missing) {
+            var range = new WantedRows.Range(
+                    UnsafeByteOperations.unsafeWrap(missing.from()),
+                    UnsafeByteOperations.unsafeWrap(missing.to()),
+                    reverse,
+                    Math.max(FIRST_ROWS, Ints.saturatedCast(GROWTH * seenRows[0])),
+                    Math.max(FIRST_BYTES, GROWTH * seenBytes[0]));
+            if (!holding.needLockOf(from, to) || fetcher == null || !fetcher.fetch(holding, range)) {
+                rows.note(holding, false);
+                guess(holding.wantedRows.add(range));
+                return false;
+            }
+            visit = rows.copy.visit(missing.from(), missing.to(), reverse, counting);
+        }
+        rows.note(holding, true);
+        return ((RowCopy.Visit.Ended) visit).isStopped();
+    }
+
+    private void guess(boolean isNew) {
+        guessesLeft -= isNew ? 1 : COST_OF_REPEATED_GUESS;
+        if (guessesLeft < 0) {
+            throw new NotCached();
+        }
+    }
+
+    /** Not reported to this node, because the row comes from another store, or was guessed. */
+    @Override
+    public Failure corrupt(String evidence) {
+        return new Failure(evidence, null);
+    }
+}

@@ -1,0 +1,155 @@
+package io.aitta.coordinator;
+
+import com.google.common.collect.ImmutableList;
+import com.google.common.collect.Iterables;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.Invariant;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.proto.record.v1.Rows;
+import io.aitta.proto.record.v1.RowsRequest;
+import io.aitta.proto.v1.TurnNumber;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The rows of one partition that a turn expects to need, in the order of their use. A response may cover only a part of
+ * a request, and the rest then stays wanted. Not thread-safe.
+ */
+final class WantedRows {
+
+    /** A request occupies the replica's thread for some milliseconds. */
+    private static final int MAX_KEYS_PER_REQUEST = 2_000;
+
+    private static final int MAX_RANGES_PER_REQUEST = 1_000;
+
+    /** The beginning of a range, up to a number of rows or of bytes, whichever is reached first. */
+    record Range(ByteString from, ByteString to, boolean reverse, int rows, long bytes) {
+        /** The first rows of a range, as far as they fit into one response. Empty if the range is. */
+        static Optional<Range> of(byte[] from, byte[] to, boolean reverse, int rows) {
+            return Arrays.compareUnsigned(from, to) >= 0
+                    ? Optional.empty()
+                    : Optional.of(new Range(
+                            UnsafeByteOperations.unsafeWrap(from),
+                            UnsafeByteOperations.unsafeWrap(to),
+                            reverse,
+                            rows,
+                            0));
+        }
+
+        Range inOneResponse() {
+            return new Range(from, to, reverse, rows, 0);
+        }
+    }
+
+    /** The rows of one request. The response covers at least the first key or, without keys, a part of the first range. */
+    record Read(List<ByteString> keys, List<Range> ranges) {
+        RowsRequest toRequest(TurnNumber turn) {
+            var request = RowsRequest.newBuilder().setTurn(turn).addAllKeys(keys);
+            for (var range : ranges) {
+                request.addRanges(RowsRequest.Range.newBuilder()
+                        .setFrom(range.from)
+                        .setTo(range.to)
+                        .setReverse(range.reverse)
+                        .setLimit(range.rows));
+            }
+            return request.build();
+        }
+    }
+
+    private final Set<ByteString> keys = new LinkedHashSet<>();
+    private final Set<Range> ranges = new LinkedHashSet<>();
+
+    void add(byte[] rowKey) {
+        keys.add(UnsafeByteOperations.unsafeWrap(rowKey));
+    }
+
+    /** Returns whether the range was not wanted before. */
+    boolean add(Range range) {
+        return ranges.add(range);
+    }
+
+    int size() {
+        return keys.size() + ranges.size();
+    }
+
+    boolean isEmpty() {
+        return keys.isEmpty() && ranges.isEmpty();
+    }
+
+    /** Forgets the rows that have arrived with a Step's response. */
+    void removeKnown(RowCopy copy) {
+        keys.removeIf(key -> copy.get(key.toByteArray()) != null);
+    }
+
+    void clear() {
+        keys.clear();
+        ranges.clear();
+    }
+
+    /** The first wanted rows. */
+    Read next() {
+        return new Read(first(keys, MAX_KEYS_PER_REQUEST), first(ranges, MAX_RANGES_PER_REQUEST));
+    }
+
+    /** A wanted row, followed by the first other ones. Empty if that row is not wanted. */
+    Optional<Read> beginningWith(ByteString rowKey) {
+        return keys.remove(rowKey)
+                ? Optional.of(new Read(first(Iterables.concat(List.of(rowKey), keys), MAX_KEYS_PER_REQUEST), List.of()))
+                : Optional.empty();
+    }
+
+    /** A wanted range, followed by the first other ones. Empty if that range is not wanted. */
+    Optional<Read> beginningWith(Range range) {
+        return ranges.remove(range)
+                ? Optional.of(new Read(
+                        List.of(),
+                        first(Iterables.concat(List.of(range.inOneResponse()), ranges), MAX_RANGES_PER_REQUEST)))
+                : Optional.empty();
+    }
+
+    private static <T> List<T> first(Iterable<T> all, int count) {
+        return ImmutableList.copyOf(Iterables.limit(all, count));
+    }
+
+    /** Adds the rows of a response to the copy. They are then no longer wanted. */
+    void receive(Read read, Rows response, RowCopy copy) {
+        Invariant.check(response.getFoundCount() + response.getRunsCount() > 0, "a read of rows has made no progress");
+        for (int i = 0; i < response.getFoundCount(); i++) {
+            var found = response.getFound(i);
+            copy.put(
+                    read.keys.get(i).toByteArray(),
+                    found.hasRow() ? found.getRow().toByteArray() : RowCopy.ABSENT);
+            keys.remove(read.keys.get(i));
+        }
+        for (int i = 0; i < response.getRunsCount(); i++) {
+            ranges.remove(read.ranges.get(i));
+            receive(read.ranges.get(i), response.getRuns(i), copy);
+        }
+    }
+
+    private void receive(Range range, Rows.Run run, RowCopy copy) {
+        long bytes = 0;
+        for (var row : run.getRowsList()) {
+            copy.put(row.getKey().toByteArray(), row.getRow().toByteArray());
+            bytes += row.getKey().size() + row.getRow().size();
+        }
+        if (run.getIsComplete()) {
+            copy.complete(range.from.toByteArray(), range.to.toByteArray());
+            return;
+        }
+        byte[] last = run.getRows(run.getRowsCount() - 1).getKey().toByteArray();
+        byte[] boundary = range.reverse ? last : RowLayout.after(last);
+        copy.complete(
+                range.reverse ? boundary : range.from.toByteArray(), range.reverse ? range.to.toByteArray() : boundary);
+        var rest = UnsafeByteOperations.unsafeWrap(boundary);
+        var from = range.reverse ? range.from : rest;
+        var to = range.reverse ? rest : range.to;
+        if (run.getRowsCount() < range.rows && bytes < range.bytes && !from.equals(to)) {
+            ranges.add(new Range(from, to, range.reverse, range.rows - run.getRowsCount(), range.bytes - bytes));
+        }
+    }
+}

@@ -1,0 +1,299 @@
+package io.aitta.partition.replica;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.Deferral;
+import io.aitta.kv.Evaluator;
+import io.aitta.kv.LockWaits;
+import io.aitta.kv.Operations;
+import io.aitta.kv.WriteDelay;
+import io.aitta.kv.rows.DecodedEntry;
+import io.aitta.proto.record.v1.Split;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.raft.Status;
+import io.aitta.raft.Term;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The {@link Proposer} of a partition with keys. It ties an {@link Evaluator}, which reads the primary's own uncommitted
+ * entries, to one term. Not final, because the simulator has a subclass that breaks the rules, to prove that it would notice.
+ */
+class PartitionProposer implements Proposer {
+    private static final Duration ASKED_LANES_INTERVAL = Duration.ofMillis(100);
+
+    private enum Timer {
+        ASKED_LANES
+    }
+
+    private record Poll(NodeId node, Replica.Write write) {}
+
+    private final LocalReplica local;
+    private final ColdWrites coldWrites;
+    private final ProposerContext context;
+
+    /** Null unless this replica is the primary and has evaluated writes in {@link #term}. */
+    private @Nullable Evaluator evaluator;
+
+    private @Nullable Term term;
+
+    private boolean isSplitting;
+
+    /** Where to send the notices for the writes that wait at a lock, by the id of their lane's write session. */
+    private final Map<ByteString, Requester> lanesAtLock = new HashMap<>();
+
+    /**
+     * The parked polls, by lane id. A lane polls the primary for the results of its blocked clients, and gets a
+     * response when there is a result. The polls are rejected when the evaluator is discarded.
+     */
+    private final Map<ByteString, Poll> polls = new LinkedHashMap<>();
+
+    PartitionProposer(ProposerContext context) {
+        this.context = context;
+        this.local = context.local;
+        this.coldWrites = context.coldWrites;
+    }
+
+    @Override
+    public boolean mayEvaluate(Status status) {
+        return evaluator != null || context.hasAppliedWholeLog(status);
+    }
+
+    @Override
+    public boolean prepareSessions() {
+        var current = evaluator;
+        if (current == null) {
+            return coldWrites.prepareSessions();
+        }
+        if (current.hasSessionsToLoad() && coldWrites.isDiskSlow()) {
+            if (!coldWrites.prepareSessions()) {
+                return false;
+            }
+            local.resources().stalls().watch(() -> {
+                current.loadSessions();
+                return null;
+            });
+        }
+        return true;
+    }
+
+    @Override
+    public boolean isSplitting() {
+        return isSplitting;
+    }
+
+    /** No lock may span a split. */
+    @Override
+    public boolean maySplit(Status status) {
+        return mayEvaluate(status)
+                && (evaluator != null
+                        ? !evaluator.holdsLocks()
+                        : local.reads().lockedKeys().isEmpty());
+    }
+
+    @Override
+    public boolean mayOverlap() {
+        return evaluator != null && evaluator.mayOverlap();
+    }
+
+    @Override
+    public void onDeclined() {
+        // A batch is evaluated only when the log takes its entry.
+    }
+
+    @Override
+    public Optional<Proposal> propose(ReplicaLog.Propose batch, Status status) {
+        var proposal = local.resources().stalls().watch(() -> evaluate(batch.writes(), batch.mostOperations(), status));
+        watchAskedLanes();
+        return Optional.of(proposal);
+    }
+
+    Proposal evaluate(List<Replica.Write> writes, int mostOperations, Status status) {
+        long beginNanos = System.nanoTime();
+        var current = evaluatorFor(status);
+        current.rejectGrowth(
+                local.id().equals(PartitionId.META)
+                        ? Optional.empty()
+                        : local.resources().disks().growthRejection(status.membership()));
+        boolean isSplitDue =
+                context.node.splits().due(local.id(), local.slots()).isPresent();
+        current.yieldLocks(isSplitDue || local.readsWaitAtLock);
+        var batches = new ArrayList<Replica.Write>(writes.size());
+        writes.stream().filter(write -> !park(write, current)).forEach(batches::add);
+        if (batches.isEmpty() && !current.hasNews()) {
+            return new Proposal(null, List.of(), List.of(), 0);
+        }
+        var requests = new ArrayList<Evaluator.Request>(batches.size());
+        for (var write : batches) {
+            var loading = coldWrites.stillLoading(write);
+            requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), loading));
+        }
+        var result = current.evaluateAtMicros(
+                requests, local.nowMicros(), context.node.limits().batchBytes(), mostOperations);
+        var operations = new ArrayList<byte[]>();
+        for (int position = 0; position < result.responses().size(); position++) {
+            var write = batches.get(position);
+            var outcomes = result.responses().get(position);
+            for (int i = 0; i < outcomes.size(); i++) {
+                if (!WriteDelay.isSetAside(outcomes.get(i))) {
+                    operations.add(write.operations().get(i));
+                } else if (!Deferral.isDeferred(outcomes.get(i))) {
+                    noteLockWait(write);
+                }
+            }
+            coldWrites.loadDeferred(write, outcomes, requests.get(position).loading());
+        }
+        recall(result.recalled(), current);
+        var proposal = context.proposalOf(batches, result);
+        result.deliveries().forEach((lane, outcome) -> proposal.writes()
+                .add(new Evaluated(polls.remove(lane).write(), local.nowNanos(), List.of(outcome))));
+        polls.keySet().removeIf(lane -> !current.hasLane(lane));
+        local.load().evaluated(operations, beginNanos, System.nanoTime());
+        return proposal;
+    }
+
+    private void noteLockWait(Replica.Write write) {
+        local.transactions.lockWaited(local.id().table());
+        var stamp = write.stamp();
+        if (stamp != null) {
+            lanesAtLock.put(stamp.getClientId(), write.replyTo());
+        }
+    }
+
+    /** Tells lanes that their writes may be sent again, because the locks are released. */
+    private void recall(List<LockWaits.Connection> connections, Evaluator current) {
+        for (var connection : connections) {
+            var lane = lanesAtLock.get(connection.lane());
+            if (lane != null) {
+                lane.tell(new Replica.Loaded(local.id(), connection.number()));
+            }
+        }
+        if (!current.holdsLocks()) {
+            lanesAtLock.clear();
+        }
+    }
+
+    /**
+     * Parks a write in {@link #polls} if it is a poll, and returns whether it was. The poll replaces the earlier poll
+     * of its lane, which has timed out.
+     */
+    private boolean park(Replica.Write write, Evaluator current) {
+        var poll = write.stamp() != null
+                ? null
+                : Operations.pollOf(write.operations().get(0)).orElse(null);
+        if (poll != null) {
+            current.poll(poll, local.nowMillis());
+            polls.put(poll.getLane(), new Poll(new NodeId(poll.getNode()), write));
+        }
+        return poll != null;
+    }
+
+    @Override
+    public void forgetWaitersOf(NodeId node) {
+        if (evaluator != null) {
+            evaluator.forgetWaitersOf(node.value());
+            endPolls(poll -> poll.node().equals(node));
+        }
+    }
+
+    /** Keeps a timer running while the primary waits for a sign of life from a lane with blocked clients. */
+    private void watchAskedLanes() {
+        if (evaluator != null && evaluator.hasAskedLane()) {
+            context.schedule(Timer.ASKED_LANES, ASKED_LANES_INTERVAL, this::checkAskedLanes);
+        }
+    }
+
+    /**
+     * Drops the lanes that have not responded in time to the request for a sign of life. If the blocked clients of
+     * other lanes can be served now, an entry is evaluated for them.
+     */
+    private void checkAskedLanes() {
+        if (evaluator == null) {
+            return;
+        }
+        evaluator.countSilence(ASKED_LANES_INTERVAL.toMillis());
+        if (evaluator.hasNews()) {
+            context.proposeEmptyEntry();
+        }
+        watchAskedLanes();
+    }
+
+    @Override
+    public void close() {
+        if (evaluator != null) {
+            evaluator.close();
+        }
+    }
+
+    @Override
+    public void evictIdleSessions() {
+        if (evaluator != null) {
+            evaluator.evictIdleSessions();
+        }
+    }
+
+    private void discardEvaluator() {
+        close();
+        evaluator = null;
+        lanesAtLock.clear();
+        endPolls(poll -> true);
+    }
+
+    private void endPolls(Predicate<Poll> which) {
+        polls.values().removeIf(poll -> {
+            boolean ends = which.test(poll);
+            if (ends) {
+                poll.write().reject(ErrorReason.NO_PRIMARY, "the primary has forgotten the waiters");
+            }
+            return ends;
+        });
+    }
+
+    @Override
+    public byte[] split(Split split, Status status) {
+        byte[] entry = evaluatorFor(status).split(split);
+        discardEvaluator();
+        isSplitting = true;
+        return entry;
+    }
+
+    private Evaluator evaluatorFor(Status status) {
+        if (evaluator == null) {
+            ReplicaStore store = local.store();
+            evaluator = new Evaluator(store.rows(), store.applyState(), context.settingsFor(status));
+        }
+        term = status.term();
+        return evaluator;
+    }
+
+    @Override
+    public DecodedEntry decode(byte[] entry) {
+        return evaluator != null ? evaluator.decode(entry) : DecodedEntry.decode(entry);
+    }
+
+    @Override
+    public void applied(Term entryTerm) {
+        if (evaluator != null && entryTerm.equals(term)) {
+            evaluator.applied();
+        }
+    }
+
+    @Override
+    public void onStatus(Status status) {
+        if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
+            discardEvaluator();
+        }
+        if (isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {
+            isSplitting = false;
+        }
+    }
+}

@@ -1,0 +1,105 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.PartitionId;
+import io.aitta.kv.Evaluator;
+import io.aitta.kv.EvaluatorSettings;
+import io.aitta.kv.Operations;
+import io.aitta.kv.SessionTable;
+import io.aitta.kv.space.TimeLimit;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.raft.Status;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** What a {@link Proposer} needs from its replica and from the {@link ReplicaLog} actor. Only {@link #execute} is thread-safe. */
+final class ProposerContext {
+    private static final Logger LOG = LoggerFactory.getLogger(Proposer.class);
+
+    /** The timeout of {@link #proposeEmptyEntry}. If that write is rejected, any later entry does its work. */
+    private static final long EMPTY_ENTRY_NANOS = Duration.ofSeconds(1).toNanos();
+
+    final LocalReplica local;
+    final ReplicaContext node;
+    final ColdWrites coldWrites;
+    private final TimeLimit timeLimit;
+    private final ActorRef<ReplicaLog.Command> log;
+    private final TimerScheduler<ReplicaLog.Command> timers;
+
+    ProposerContext(
+            LocalReplica local,
+            ReplicaContext node,
+            ActorRef<ReplicaLog.Command> log,
+            TimerScheduler<ReplicaLog.Command> timers) {
+        this.local = local;
+        this.node = node;
+        this.log = log;
+        this.timers = timers;
+        timeLimit = new TimeLimit(node.limits().executionTime().toNanos(), local::nowNanos);
+        coldWrites = new ColdWrites(local, timeLimit);
+    }
+
+    EvaluatorSettings settingsFor(Status status) {
+        return new EvaluatorSettings(
+                status.primary().orElseThrow().value(),
+                status.term().recoveryEpoch(),
+                local.id().equals(PartitionId.META),
+                timeLimit,
+                SessionTable.Limits.DEFAULT,
+                local.resources().heap(),
+                local.resources().writeMemory(),
+                local.resources().removals(),
+                coldWrites,
+                local::subscribersOf,
+                local::announcesExpired);
+    }
+
+    boolean hasAppliedWholeLog(Status status) {
+        return local.appliedIndex() == status.lastIndex().value();
+    }
+
+    /** Pairs writes with their outcomes. A write that could not get its memory is rejected. */
+    Proposer.Proposal proposalOf(List<Replica.Write> writes, Evaluator.Result result) {
+        result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
+        var evaluated = new ArrayList<Proposer.Evaluated>();
+        for (var outcomes : result.responses()) {
+            var write = writes.get(evaluated.size());
+            evaluated.add(new Proposer.Evaluated(write, write.sinceNanos(), outcomes));
+        }
+        int next = evaluated.size();
+        if (result.isStarved()) {
+            writes.get(next++).reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
+        }
+        return new Proposer.Proposal(
+                result.entry(), evaluated, List.copyOf(writes.subList(next, writes.size())), result.expiredKeys());
+    }
+
+    /** Sends the replica a harmless write, the removal of at most one expired key, so that an entry is evaluated. */
+    void proposeEmptyEntry() {
+        long now = local.nowNanos();
+        var removal = List.of(Operations.removeExpired(1));
+        local.actor().tell(new Replica.Write(0, null, false, now, now + EMPTY_ENTRY_NANOS, response -> {}, 0, removal));
+    }
+
+    /** Sends a batch that the proposer has kept to the log again. */
+    void proposeAgain(ReplicaLog.Propose batch) {
+        log.tell(batch);
+    }
+
+    /** Runs an action in the actor, unless the actor has stopped. */
+    void execute(Runnable action) {
+        log.tell(new ReplicaLog.Resume(action));
+    }
+
+    /** Runs an action in the actor after a delay, unless an action of the same timer is scheduled already. */
+    void schedule(Enum<?> timer, Duration delay, Runnable action) {
+        if (!timers.isTimerActive(timer)) {
+            timers.startSingleTimer(timer, new ReplicaLog.Resume(action), delay);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+package io.aitta.partition.replica;
+
+import io.aitta.coordinator.RowSource;
+import io.aitta.coordinator.TurnMessage;
+import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+
+/** Carries a coordinator's messages to the partitions of its table. Thread-safe. */
+record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptThreads threads) implements RowSource {
+    CompletionStage<TurnMessage.Response> send(TurnMessage message) {
+        var access = replicas.partitions();
+        var partition = coordinator.id().sibling(message.partition());
+        long deadlineNanos = coordinator.nowNanos() + message.timeoutNanos();
+        if (message instanceof TurnMessage.ReadRows read) {
+            var get = GetOperation.newBuilder().setRows(read.rows()).build();
+            return access.get(partition, List.of(get), new ReadLevel.Session(read.index()), deadlineNanos)
+                    .thenApply(reply -> reply instanceof GetReply.Found found
+                            ? new TurnMessage.RowsRead(
+                                    read, found.outcomes().get(0).getRows())
+                            : new TurnMessage.Failed(read, ((Rejection) reply).message()));
+        }
+        var step = (TurnMessage.SendStep) message;
+        byte[] operation = Operation.newBuilder().setStep(step.step()).build().toByteArray();
+        return access.send(partition, operation, deadlineNanos).thenApply(reply -> responseTo(step, reply));
+    }
+
+    private static TurnMessage.Response responseTo(TurnMessage.SendStep step, WriteReply reply) {
+        if (reply instanceof WriteReply.Done done) {
+            var outcome = done.decode();
+            return outcome.hasStep()
+                    ? new TurnMessage.Stepped(step, outcome.getStep(), done.index())
+                    : new TurnMessage.Failed(step, outcome.getRejected().getMessage());
+        }
+        return new TurnMessage.Failed(
+                step,
+                reply instanceof Rejection rejection ? rejection.message() : ((WriteReply.Unknown) reply).message());
+    }
+
+    @Override
+    public TurnMessage.Response read(TurnMessage.ReadRows read, long timeoutNanos) {
+        return threads.await(
+                send(read).toCompletableFuture(),
+                timeoutNanos,
+                new TurnMessage.Failed(read, "it has not responded to a read in time"));
+    }
+
+    @Override
+    public boolean isLocal(int partition, long index) {
+        return replicas.partitions().localAppliedIndex(coordinator.id().sibling(partition)) >= index;
+    }
+}

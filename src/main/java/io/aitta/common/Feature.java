@@ -18,7 +18,9 @@ public enum Feature {
     /** The JSON type, its commands, and the protocol version in a command. */
     JSON(3),
     /** Search indexes: their definitions in a partition, and the FT commands. */
-    SEARCH(3);
+    SEARCH(3),
+    /** The messages between a coordinator and its partitions that bound the attempts of a request. */
+    BOUNDED_ATTEMPTS(4);
 
     private final int version;
 

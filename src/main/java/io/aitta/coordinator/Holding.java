@@ -1,5 +1,7 @@
 package io.aitta.coordinator;
 
+import io.aitta.common.RecoveryEpochs;
+import io.aitta.coordinator.WantedRows.Read;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -234,8 +236,8 @@ final class Holding {
     }
 
     ReadRows messageFor(WantedRows.Read rows) {
-        Invariant.check(grant != null && !wantsLocks(), "a turn reads rows before it has their locks");
-        return new ReadRows(participant.id, lockIndex, rows.toRequest(turn));
+        Invariant.check(!wantsLocks(), "a turn reads rows before it has their locks");
+        return new ReadRows(participant.id, lockIndex, rows.toRequest(turn, grantEpoch()));
     }
 
     /** Adds the response to a read to the copy, unless the partition no longer holds the turn's locks. */
@@ -331,6 +333,11 @@ final class Holding {
     @Nullable
     StepOutcome grant() {
         return grant;
+    }
+
+    /** The recovery epoch in which the partition has granted all locks of this turn. */
+    long grantEpoch() {
+        return RecoveryEpochs.ofRevision(requireNonNull(grant, "no lock is granted").getRevision());
     }
 
     long lockIndex() {

@@ -1,6 +1,7 @@
 package io.aitta.coordinator;
 
 import io.aitta.common.Invariant;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.coordinator.TurnMessage.SendStep;
 import io.aitta.kv.rows.SlotRanges;
@@ -50,6 +51,11 @@ final class Participant {
 
     /** The locks that the current turn waits for, as a Step without a turn and a write set. */
     private @Nullable Step wanted;
+
+    /** The newest turn to which the partition has granted locks, and the recovery epoch of all its grants. */
+    private @Nullable TurnNumber grantedTurn;
+
+    private long grantEpoch;
 
     private @Nullable SendStep inFlight;
     private long sentNanos;
@@ -152,11 +158,22 @@ final class Participant {
             lockedIn = NO_LOCKS;
         }
         boolean grants = isForWanted && outcome.getStatus() == StepOutcome.Status.GRANTED;
-        if (grants) {
-            wanted = null;
-        }
-        return grants;
+        return grants && acceptGrant(turn, RecoveryEpochs.ofRevision(outcome.getRevision()), nowNanos);
     }
+
+    /** A turn must not mix the rows and revisions of a partition from before and after a forced recovery. */
+    private boolean acceptGrant(TurnNumber turn, long recoveryEpoch, long nowNanos) {
+        if (turn.equals(grantedTurn) && recoveryEpoch != grantEpoch) {
+            markDown("it went through a forced recovery during the transaction", nowNanos);
+            return false;
+        }
+        grantedTurn = turn;
+        grantEpoch = recoveryEpoch;
+        wanted = null;
+        return true;
+    }
+
+    
 
     private static boolean asksForLocks(Step step) {
         return step.getKeysCount() > 0 || step.hasAll() || step.getWatchedCount() > 0 || step.getSessionsCount() > 0;

@@ -246,6 +246,10 @@ final class TurnRows {
                 .toList();
     }
 
+    long grantEpochOf(int partition) {
+        return holdingOf(partition).grantEpoch();
+    }
+
     int partitionOf(ByteString key) {
         return slotMap.partitionOf(key.toByteArray());
     }

@@ -61,6 +61,7 @@ final class WriteSets {
         byPartition.forEach((partition, writes) -> built.put(
                 partition,
                 writes.setTurn(turn)
+                        .setRecoveryEpoch(rows.grantEpochOf(partition))
                         .setRevision(revision)
                         .setTimestampMillis(timestampMillis)
                         .setTimeMicros(shownMicros)

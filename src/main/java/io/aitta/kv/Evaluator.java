@@ -179,7 +179,7 @@ public final class Evaluator {
         retries = new Deduplicator(sessions);
         waiters = new Waiters(heap.pool(HeapShare.WAITERS));
         waiterService = new WaiterService(waiters, new Mailboxes(sessions), settings.ownNode());
-        locks = new PartitionLocks(applied.getLocks(), retries, waiterService, settings.deferral());
+        locks = new PartitionLocks(applied.getLocks(), retries, waiterService, settings);
     }
 
     // ---- entries ------------------------------------------------------------------------------------------------

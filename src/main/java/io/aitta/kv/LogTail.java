@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.ApplyStates;
 import io.aitta.kv.rows.SlotRanges;
@@ -13,30 +14,20 @@ import java.util.Optional;
  *
  * @param position the number of the newest entry. It orders waiters and published messages, and supplies the waiter
  *     epochs of {@link Waiters}. It begins at the applied log index, so it only grows from one primary to the next. The
- *     bits above {@link #INDEX_BITS} hold the recovery epoch, because a forced recovery can shorten the log
+ *     high bits hold the recovery epoch, because a forced recovery can shorten the log
  * @param revision the revision of the last write. Invariant: it never decreases from one entry to the next
  */
 public record LogTail(
         SlotRange slots, long position, long revision, boolean mayHoldCollections, Optional<Following> following) {
-    private static final int INDEX_BITS = 44;
-
     /** The tail of a new primary, whose store has applied the whole log. */
     public static LogTail of(ApplyStateRecord applied, long recoveryEpoch) {
-        long epochStart = firstRevisionOf(recoveryEpoch);
+        long epochStart = RecoveryEpochs.firstRevisionOf(recoveryEpoch);
         return new LogTail(
                 SlotRanges.of(applied),
                 epochStart + applied.getAppliedIndex(),
                 Math.max(epochStart, applied.getRevision()),
                 applied.getMayHoldCollections(),
                 ApplyStates.followingOf(applied));
-    }
-
-    static long firstRevisionOf(long recoveryEpoch) {
-        return recoveryEpoch << INDEX_BITS;
-    }
-
-    static long recoveryEpochOf(long revision) {
-        return revision >>> INDEX_BITS;
     }
 
     long nextPosition() {

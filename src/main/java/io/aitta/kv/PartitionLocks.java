@@ -38,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  * Step <em>yields</em>: it takes no locks, and the coordinator sends it again. So a key that every turn locks cannot starve
  * the partition's own requests.
  *
+ * <p>A forced recovery breaks rule 3: the partition may lose some or all of the locks that a turn relies on. The partition
+ * then drops that turn's write set as a whole, like the other writes that it has lost.
+ *
  * <p>The locks and the fence are part of the log ({@code Effects.locks}) and of the apply state, so they survive failovers
  * and are in snapshots. Not thread-safe.
  */
@@ -51,6 +54,7 @@ final class PartitionLocks {
     private final Deduplicator retries;
     private final WaiterService waiters;
     private final StepResponder responder;
+    private final long recoveryEpoch;
     private final LockWaits waits = new LockWaits();
 
     /** As of the newest entry. Invariant: the turn never decreases, and within a turn no lock is released. */
@@ -66,11 +70,12 @@ final class PartitionLocks {
 
     private long yieldingSinceMillis;
 
-    PartitionLocks(Locks applied, Deduplicator retries, WaiterService waiters, Deferral deferral) {
+    PartitionLocks(Locks applied, Deduplicator retries, WaiterService waiters, EvaluatorSettings settings) {
         this.locked = new LockedKeys(applied);
         this.retries = retries;
         this.waiters = waiters;
-        this.responder = new StepResponder(retries, deferral);
+        this.responder = new StepResponder(retries, settings.deferral());
+        this.recoveryEpoch = settings.recoveryEpoch();
     }
 
     LockedKeys locked() {
@@ -95,9 +100,7 @@ final class PartitionLocks {
         if (order < 0) {
             return entry.answer(outcome(StepOutcome.newBuilder().setStatus(StepOutcome.Status.FENCED), entry));
         }
-        boolean appliesWrites = order > 0
-                && step.hasWrites()
-                && locked.areHeldBy(step.getWrites().getTurn());
+        boolean appliesWrites = order > 0 && step.hasWrites() && hasKeptLocksOf(step.getWrites(), entry.slots());
         if (appliesWrites && !hasCapacityFor(step.getWrites(), entry)) {
             return Delayed.ENTRY_FULL;
         }
@@ -119,12 +122,7 @@ final class PartitionLocks {
      * partition continues above all revisions of earlier recovery epochs, as if it had been recovered itself.
      */
     private static void passLostVersions(TurnNumber turn, EntryBuilder entry) {
-        long first = LogTail.firstRevisionOf(RecoveryEpochs.ofTerm(turn.getTerm()));
-        if (first > entry.keys().revision()) {
-            entry.keys().begin(0);
-            entry.keys().writes().raiseRevision(first);
-            entry.commit();
-        }
+        entry.raiseRevision(RecoveryEpochs.firstRevisionOf(RecoveryEpochs.ofTerm(turn.getTerm())));
     }
 
     private TurnNumber fence() {
@@ -146,6 +144,31 @@ final class PartitionLocks {
     }
 
     // ---- write sets ---------------------------------------------------------------------------------------------
+
+    /**
+     * Whether the keys of a write set have been locked ever since its turn has read them. The changes are valid only for
+     * those rows: applied to other rows, they would corrupt collections and lower versions.
+     */
+    private boolean hasKeptLocksOf(TurnWrites writes, SlotRange owned) {
+        if (!locked.areHeldBy(writes.getTurn())) {
+            return false;
+        }
+        if (writes.hasRecoveryEpoch() && locked.message().getRecoveryEpoch() > writes.getRecoveryEpoch()) {
+            // A Step that arrived after the forced recovery may have taken a lost lock again.
+            return false;
+        }
+        boolean isCovered = writes.getChangesList().stream().allMatch(change -> isLocked(change, owned));
+        Invariant.check(
+                isCovered || recoveryEpoch > writes.getRecoveryEpoch(),
+                "a write set changes a key that its turn has not locked in this partition");
+        return isCovered;
+    }
+
+    private boolean isLocked(Change change, SlotRange owned) {
+        return change.getKind() == Change.Kind.RANGE_DELETED
+                ? locked.isAll()
+                : change.hasFollowing() || owns(owned, change.getKey()) && locked.contains(change.getKey());
+    }
 
     /** An entry has at most one write set, so that a backup can stop between any two turns. */
     private static boolean hasCapacityFor(TurnWrites writes, EntryBuilder entry) {
@@ -174,15 +197,8 @@ final class PartitionLocks {
         }
     }
 
-    private Change ownPartOf(Change change, SlotRange owned) {
-        if (change.getKind() == Change.Kind.RANGE_DELETED) {
-            Invariant.check(locked.isAll(), "a write set deletes a range, but its turn has not locked all keys");
-            return RangeDeletion.restrict(change, owned);
-        }
-        Invariant.check(
-                change.hasFollowing() || owns(owned, change.getKey()) && locked.contains(change.getKey()),
-                "a write set changes a key that its turn has not locked in this partition");
-        return change;
+    private static Change ownPartOf(Change change, SlotRange owned) {
+        return change.getKind() == Change.Kind.RANGE_DELETED ? RangeDeletion.restrict(change, owned) : change;
     }
 
     // ---- locking ------------------------------------------------------------------------------------------------
@@ -194,7 +210,7 @@ final class PartitionLocks {
                 || !step.getKeysList().stream().allMatch(key -> owns(owned, key))) {
             return StepOutcome.newBuilder().setStatus(StepOutcome.Status.MOVED);
         }
-        var next = withLocksOf(step);
+        var next = withLocksOf(step, entry.keys().revision());
         // A Step that adds to the locks of its turn never yields: whoever waits would meet the earlier locks again.
         if (locked.isEmpty() && LockedKeys.holdsAny(next)) {
             if (mustYield(next)) {
@@ -214,9 +230,12 @@ final class PartitionLocks {
         return bucket >= owned.firstBucket() && bucket <= owned.lastBucket();
     }
 
-    private Locks withLocksOf(Step step) {
-        var next = Locks.newBuilder().setTurn(step.getTurn());
-        if (step.hasAll() || locked.isAll()) {
+    private Locks withLocksOf(Step step, long revision) {
+        if (locked.isAll() || !step.hasAll() && step.getKeysList().stream().allMatch(locked::contains)) {
+            return locked.message();
+        }
+        var next = Locks.newBuilder().setTurn(step.getTurn()).setRecoveryEpoch(RecoveryEpochs.ofRevision(revision));
+        if (step.hasAll()) {
             return next.setAll(true).build();
         }
         var keys = new LinkedHashSet<>(locked.message().getKeysList());

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
 import io.aitta.kv.rows.Chunks;
@@ -196,7 +197,7 @@ final class WriteView extends KeySpace {
             return true;
         } else if (!watched.hasRevision()) {
             return false;
-        } else if (LogTail.recoveryEpochOf(watched.getRevision()) != LogTail.recoveryEpochOf(revision())) {
+        } else if (RecoveryEpochs.ofRevision(watched.getRevision()) != RecoveryEpochs.ofRevision(revision())) {
             // A forced recovery may have undone a write that the client has seen.
             return true;
         }

@@ -16,6 +16,7 @@ import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
@@ -120,8 +121,8 @@ class PartitionLocksTest {
                 .setTurn(TurnNumber.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
         redis("set", "a", "1");
 
-        assertThat(LogTail.recoveryEpochOf(entry.getChanges(0).getVersion()))
-                .isGreaterThan(LogTail.recoveryEpochOf(granted));
+        assertThat(RecoveryEpochs.ofRevision(entry.getChanges(0).getVersion()))
+                .isGreaterThan(RecoveryEpochs.ofRevision(granted));
     }
 
     @Test
@@ -352,6 +353,67 @@ class PartitionLocksTest {
         var unlocked =
                 lock(3).setWrites(TurnWrites.newBuilder().setTurn(turn(2)).addChanges(flush));
         assertThatThrownBy(() -> step(unlocked)).isInstanceOf(Invariant.Broken.class);
+    }
+
+    private void forceRecovery() {
+        evaluator = new EvaluatorBuilder(state, state.applied.build())
+                .inRecoveryEpoch(1)
+                .build();
+    }
+
+    /** The write set is one that release 0.3.0 has stored: it has no recovery epoch. */
+    @Test
+    void aRecoveredPartitionThatLacksALockDropsTheWholeWriteSetAndUnlocks() {
+        step(lock(1, "a"));
+        forceRecovery();
+
+        step(lock(2).setWrites(setting(1, "a", "new", 9).mergeFrom(setting(1, "b", "new", 9).build())));
+
+        assertThat(state.values()).isEmpty();
+        assertThat(evaluator.holdsLocks()).isFalse();
+    }
+
+    @Test
+    void aRecoveredPartitionThatHasKeptItsLocksAppliesTheWriteSet() {
+        step(lock(1, "a"));
+        forceRecovery();
+        step(lock(1, "a"));
+
+        step(lock(2).setWrites(setting(1, "a", "new", 9).setRecoveryEpoch(0)));
+
+        assertThat(state.read("a")).contains("new");
+    }
+
+    @Test
+    void aLostLockThatIsTakenAgainAdmitsNoWriteSetFromBeforeTheRecovery() {
+        forceRecovery();
+        redis("set", "a", "after the recovery");
+        step(lockAll(1));
+
+        step(lock(2).setWrites(setting(1, "a", "stale", 9).setRecoveryEpoch(0)));
+
+        assertThat(state.read("a")).contains("after the recovery");
+    }
+
+    @Test
+    void aRecoveryExcusesNoMissingLockOfALaterTurn() {
+        forceRecovery();
+        step(lock(1, "a"));
+
+        var unlocked = lock(2).setWrites(setting(1, "b", "new", 9).setRecoveryEpoch(1));
+
+        assertThatThrownBy(() -> step(unlocked)).isInstanceOf(Invariant.Broken.class);
+    }
+
+    @Test
+    void aRecoveredReplicaServesNoRowsForLocksFromBeforeTheRecovery() {
+        step(lock(1, "a"));
+        var locks = new LockedKeys(state.applied.getLocks());
+        var read = RowsRequest.newBuilder().setTurn(turn(1));
+
+        assertThat(locks.permit(read.build(), RecoveryEpochs.TERMS)).isTrue();
+        assertThat(locks.permit(read.setRecoveryEpoch(0).build(), 1)).isTrue();
+        assertThat(locks.permit(read.build(), RecoveryEpochs.TERMS)).isFalse();
     }
 
     @Test

@@ -1,9 +1,11 @@
 package io.aitta.kv.space;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.Locks;
+import io.aitta.proto.record.v1.RowsRequest;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.Arrays;
 import java.util.TreeSet;
@@ -50,6 +52,15 @@ public final class LockedKeys {
     /** Whether some keys are locked, and the locks belong to this turn. */
     public boolean areHeldBy(TurnNumber turn) {
         return !isEmpty && locks.getTurn().equals(turn);
+    }
+
+    /**
+     * Whether a replica with these locks may serve the coordinator's read. A replica that went through a forced recovery
+     * since the grant may have kept only some of the turn's locks.
+     */
+    public boolean permit(RowsRequest read, long appliedTerm) {
+        return areHeldBy(read.getTurn())
+                && !(read.hasRecoveryEpoch() && RecoveryEpochs.ofTerm(appliedTerm) > read.getRecoveryEpoch());
     }
 
     public boolean contains(ByteString key) {

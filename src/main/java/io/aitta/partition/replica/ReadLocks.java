@@ -63,7 +63,8 @@ final class ReadLocks {
         }
         while (true) {
             var before = applied();
-            if (isForCoordinator && !before.areHeldBy(gets.get(0).getRows().getTurn())) {
+            if (isForCoordinator
+                    && !before.permit(gets.get(0).getRows(), store.applyState().getAppliedTerm())) {
                 return Collections.nCopies(gets.size(), UNLOCKED);
             }
             boolean[] hasChanged = {false};

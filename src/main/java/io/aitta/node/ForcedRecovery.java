@@ -10,7 +10,9 @@ import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.config.Settings;
+import io.aitta.kv.space.AffectedTurns;
 import io.aitta.orchestrator.ClusterFile;
+import io.aitta.orchestrator.HalfTransactions;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
@@ -220,14 +222,7 @@ final class ForcedRecovery {
                                         + " you drop the table and restore it from a backup"));
             }
         }
-        var halved = forced.tablesThatMayHaveHalfTransactions();
-        if (!halved.isEmpty()) {
-            lines.add(
-                    "These tables may hold parts of transactions across partitions, because their partitions have lost"
-                            + " different writes: " + String.join(", ", halved)
-                            + ". Check the keys that were written last, or restore each table from a backup that was made"
-                            + " before this recovery: aitta restore LOCATION --table TABLE --overwrite");
-        }
+        HalfTransactions.of(forced).forEach((table, first) -> lines.add("The " + AffectedTurns.warning(table, first)));
         return lines;
     }
 

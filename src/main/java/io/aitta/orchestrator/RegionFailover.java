@@ -241,7 +241,9 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
                                 .setComplete(source.isComplete()));
             }
         }
-        return report.addAllTablesWithHalfTransactions(forced.tablesThatMayHaveHalfTransactions())
+        var firstTurns = HalfTransactions.of(forced);
+        return report.addAllTablesWithHalfTransactions(firstTurns.keySet())
+                .putAllFirstAffectedTurns(firstTurns)
                 .build();
     }
 

@@ -188,6 +188,10 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setRecoveries(table.getRecoveries() + 1));
     }
 
+    public TableInfo withRecoveriesAtLeast(long recoveries) {
+        return with(table -> table.setRecoveries(Math.max(table.getRecoveries(), Math.toIntExact(recoveries))));
+    }
+
     /** Counts a recovery, and skips one more, because a forced topology may have missed a recovery of the old group. */
     public TableInfo afterReplacedCoordinator() {
         return afterRecovery().afterRecovery();

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ForcedCoordinatorTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
     private static final NodeId SURVIVOR = new NodeId("n1");
-    private static final String ADVICE = "restore LOCATION --table TABLE --overwrite";
+    private static final String ADVICE = "restore LOCATION --table t --overwrite";
 
     @TempDir
     Path dir;
@@ -66,8 +66,9 @@ class ForcedCoordinatorTest {
 
             String report = Files.readString(dir.resolve("force-new-cluster.txt"));
             assertThat(report).contains("t/256 (coordinator): replaced", "parts of transactions", "aitta " + ADVICE);
+            assertThat(report).containsPattern("those of turn \\d+\\.\\d+ and of later turns");
             client.table("t").set("a", "half of a transaction").await();
-            succeeds(node, ADVICE.replace("LOCATION", backups.toString()).replace("TABLE", "t"));
+            succeeds(node, ADVICE.replace("LOCATION", backups.toString()));
             assertThat(client.table("t").execute("MGET", "a", "b").await().getElementsList())
                     .extracting(value -> value.getText().toStringUtf8())
                     .containsExactly("1", "1");

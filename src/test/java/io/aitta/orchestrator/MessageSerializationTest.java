@@ -10,6 +10,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.TurnState;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.Primary;
@@ -81,7 +82,8 @@ class MessageSerializationTest {
     @Test
     void theMessagesOfAFailoverRoundTrip() {
         var topology = ByteString.copyFromUtf8("topology");
-        var end = new ReplicaEnd(SlotRange.ALL, new Term(3), 7, 9, Membership.ofVoters(new NodeId("n1")));
+        var turns = TurnState.newBuilder().setLocked(true).build();
+        var end = new ReplicaEnd(SlotRange.ALL, new Term(3), 7, 9, Membership.ofVoters(new NodeId("n1")), turns);
         var held = new FailoverAgent.Held(new PartitionId("t", 1, 2), end);
         survives(new FailoverAgent.GetHoldings(
                 5, 1_000, KIT.<FailoverAgent.Holdings>createTestProbe().getRef()));

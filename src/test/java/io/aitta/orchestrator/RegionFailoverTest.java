@@ -70,7 +70,7 @@ class RegionFailoverTest {
 
     @Test
     void aNodeThatHasNotJoinedReportsTheReplicasOnItsDisk() {
-        var end = new ReplicaEnd(SlotRange.ALL, new Term(1), 7, 0, Membership.NONE);
+        var end = new ReplicaEnd(SlotRange.ALL, new Term(1), 7, 0, Membership.NONE, null);
         startAgent("i", known -> Map.of(known.partitionsOf("default").get(0).id(), end));
 
         assertThat(dryRun(Set.of())).isInstanceOfSatisfying(Outcome.Done.class, done -> assertThat(

@@ -7,13 +7,18 @@ import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.Text;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.space.AffectedTurns;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionResponse;
-import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.RecoverPartitionRequest;
+import io.aitta.proto.v1.Replica;
+import io.aitta.proto.v1.ReplicaState;
+import io.aitta.proto.v1.TurnNumber;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -109,6 +114,29 @@ final class PartitionCommand extends CommandGroup {
                 + (response.hasMigration() ? "\n" + MovesReport.progress(List.of(response.getMigration())) : "");
     }
 
+    /** See {@link AffectedTurns#first}. The result holds for whichever replica of the recovered group survives. */
+    static Optional<TurnNumber> firstAffectedTurn(ListPartitionsResponse live, int recovered) {
+        if (live.getCoordinatorsCount() == 0) {
+            return Optional.empty();
+        }
+        boolean isCoordinator = recovered == PartitionId.COORDINATOR;
+        var kept = new ArrayList<AffectedTurns.Kept>();
+        for (Partition partition : live.getPartitionsList()) {
+            if (isCoordinator || partition.getPartition() == recovered) {
+                // Without a primary, the log may have locks that no replica has applied.
+                boolean isComplete = isCoordinator && partition.getState() == PartitionState.PARTITION_STATE_ACTIVE;
+                var replicas = partition.getReplicasList().stream()
+                        .map(Replica::getState)
+                        .filter(ReplicaState::getKnown)
+                        .map(state ->
+                                new AffectedTurns.Kept(state.hasTurnState() ? state.getTurnState() : null, isComplete))
+                        .toList();
+                kept.addAll(replicas.isEmpty() ? List.of(new AffectedTurns.Kept(null, false)) : replicas);
+            }
+        }
+        return AffectedTurns.first(kept, !isCoordinator);
+    }
+
     @Command(
             name = "recover",
             description = {
@@ -148,9 +176,10 @@ final class PartitionCommand extends CommandGroup {
                         "writes of " + Text.quote(name)
                                 + " that only the lost replicas had would be lost forever; add --unsafe if that is what you want");
             }
+            Optional<String> warning = warningOfHalfTransactions();
             if (!accepted) {
                 io().err().print(PartitionCommand.text(describePartition(table, partition)));
-                warnOfHalfTransactions();
+                warning.ifPresent(this::warn);
                 String who = survivors.isEmpty() ? defaultSurvivor() : String.join(" and ", survivors);
                 confirm(
                         name + " would continue with only " + who + ". Are the other replicas lost for good?",
@@ -165,7 +194,7 @@ final class PartitionCommand extends CommandGroup {
                     .setAcceptLoss(true);
             var response = admin().recoverPartition(request.build());
             if (accepted) {
-                warnOfHalfTransactions();
+                warning.ifPresent(this::warn);
             }
             return printChange(
                     "partition " + name + " continues with the survivors"
@@ -173,15 +202,11 @@ final class PartitionCommand extends CommandGroup {
                     response);
         }
 
-        private void warnOfHalfTransactions() {
-            boolean hasCoordinator =
-                    admin().getTopology(GetTopologyRequest.getDefaultInstance()).getTablesList().stream()
-                            .anyMatch(known -> known.getName().equals(table) && known.hasCoordinator());
-            if (hasCoordinator) {
-                warn("after this recovery, table " + Text.quote(table) + " may hold parts of transactions across"
-                        + " partitions. Check the keys that were written last, or restore the table from a backup that"
-                        + " was made before the recovery: aitta restore LOCATION --table " + table + " --overwrite");
-            }
+        /** Call it before the recovery, after which the partitions move on to later turns. */
+        private Optional<String> warningOfHalfTransactions() {
+            var request = ListPartitionsRequest.newBuilder().setTable(table).setLive(true);
+            return firstAffectedTurn(admin().listPartitions(request.build()), partition)
+                    .map(first -> AffectedTurns.warning(table, first));
         }
 
         private String defaultSurvivor() {

@@ -7,6 +7,8 @@ import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.TextTable;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.space.AffectedTurns;
+import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FailOverResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -141,12 +143,10 @@ final class RegionFailoverCommand extends AdminCliCommand {
     }
 
     private static String halfTransactions(FailOverResponse response) {
-        return response.getTablesWithHalfTransactionsCount() == 0
-                ? ""
-                : "These tables may hold parts of transactions across partitions: "
-                        + String.join(", ", response.getTablesWithHalfTransactionsList())
-                        + ". Check the keys that were written last, or restore each table from a backup that was made before"
-                        + " the failover: aitta restore LOCATION --table TABLE --overwrite\n";
+        return response.getTablesWithHalfTransactionsList().stream()
+                .map(table -> AffectedTurns.warning(table, response.getFirstAffectedTurnsOrDefault(table, Turns.NONE)))
+                .map(warning -> "The " + warning + "\n")
+                .collect(Collectors.joining());
     }
 
     private static String unfenced(FailOverResponse response) {

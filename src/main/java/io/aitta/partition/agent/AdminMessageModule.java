@@ -16,6 +16,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.TurnState;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import io.aitta.topology.rules.AdminRules;
@@ -43,6 +44,7 @@ public final class AdminMessageModule extends SimpleModule {
         addBytes(Message.class, command -> Any.pack(command).toByteArray(), AdminMessageModule::readCommand);
         addBytes(NodeQuery.class, MessageLite::toByteArray, NodeQuery::parseFrom);
         addBytes(NodeReport.class, MessageLite::toByteArray, NodeReport::parseFrom);
+        addBytes(TurnState.class, MessageLite::toByteArray, TurnState::parseFrom);
         addBytes(
                 NodeInfo.class,
                 node -> node.record().toByteArray(),

@@ -6,6 +6,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.common.round.RoundExecutor;
 import io.aitta.config.CborMessage;
+import io.aitta.kv.space.AffectedTurns;
 import io.aitta.metrics.LoadHistory;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.ProcessResources;
@@ -428,6 +429,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         state.setTerm(status.term().value())
                 .setLogIndex(status.lastIndex().value())
                 .setAppliedIndex(replica.appliedIndex())
+                .setTurnState(AffectedTurns.stateOf(replica.store().applyState().getLocks()))
                 .setReceivingSnapshot(report.getSnapshotBytes() > 0)
                 .setReceivedBytes(report.getReceivedBytes())
                 .setSnapshotBytes(report.getSnapshotBytes())

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.AffectedTurns;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
@@ -81,6 +82,7 @@ public record RunningReplicas(LocalReplicas replicas, Store store) {
                 new Term(applied.getAppliedTerm()),
                 applied.getAppliedIndex(),
                 applied.getTimestampMillis(),
-                membership);
+                membership,
+                AffectedTurns.stateOf(applied.getLocks()));
     }
 }

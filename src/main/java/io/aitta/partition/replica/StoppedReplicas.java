@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.AffectedTurns;
 import io.aitta.partition.replica.binlog.BinlogHistory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
@@ -73,7 +74,8 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
                 new Term(applied.getAppliedTerm()),
                 applied.getAppliedIndex(),
                 applied.getTimestampMillis(),
-                Membership.NONE);
+                Membership.NONE,
+                AffectedTurns.stateOf(applied.getLocks()));
         BinlogState state = binlogs.replay(ReplicaLog.persistenceId(self, id));
         var log = state.durable().log();
         var index = new LogIndex(applied.getAppliedIndex());
@@ -108,18 +110,20 @@ public record StoppedReplicas(NodeId self, Store store, Binlogs binlogs) {
     static ReplicaEnd after(Entry entry, PartitionId id, ReplicaEnd before, Map<PartitionId, ReplicaEnd> children) {
         long index = entry.index().value();
         if (!(entry.command() instanceof Command.Data data)) {
-            return new ReplicaEnd(before.slots(), entry.term(), index, before.lastMillis(), before.membership());
+            return new ReplicaEnd(
+                    before.slots(), entry.term(), index, before.lastMillis(), before.membership(), before.turns());
         }
         Effects effects = EffectsCodec.decode(data.batch());
         long millis = effects.getTimestampMillis();
         SlotRange slots = before.slots();
+        var turns = effects.hasLocks() ? AffectedTurns.stateOf(effects.getLocks()) : before.turns();
         if (effects.hasSplit()) {
             SlotRange departing = SlotRanges.decode(effects.getSplit().getSlots());
             children.put(
                     id.sibling(effects.getSplit().getChild()),
-                    new ReplicaEnd(departing, entry.term(), index, millis, before.membership()));
+                    new ReplicaEnd(departing, entry.term(), index, millis, before.membership(), turns));
             slots = new SlotRange(slots.first(), departing.first() - 1);
         }
-        return new ReplicaEnd(slots, entry.term(), index, millis, before.membership());
+        return new ReplicaEnd(slots, entry.term(), index, millis, before.membership(), turns);
     }
 }

@@ -108,6 +108,8 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
             last = withMissedSplits(last, table, slots);
         }
         TopologyBuilder next = withoutOtherNodes(last, survivors, nowMillis);
+        Map<String, TableInfo> tables = withMissedRecoveries(last, best);
+        tables.values().forEach(table -> next.put(table.afterRecovery().withBalanceDue(!table.isMeta())));
         NodeId first = firstOf(survivors);
         var sources = new TreeMap<PartitionId, Source>();
         for (PartitionInfo partition : last.partitions()) {
@@ -120,7 +122,7 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
             if (sources.containsKey(id)) {
                 next.update(id, old -> kept(old, sources.get(id), survivors));
             } else if (id.isCoordinator()) {
-                TableInfo table = last.table(id.table()).orElseThrow().afterReplacedCoordinator();
+                TableInfo table = requireNonNull(tables.get(id.table())).afterReplacedCoordinator();
                 next.put(table.withBalanceDue(true)).update(id, old -> old.replacedOn(List.of(first), table));
             } else {
                 next.put(placeholder(clusterId)
@@ -148,15 +150,20 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 .toList();
     }
 
-    /** The tables with a coordinator in which any group, the coordinator included, may have lost writes. */
-    public List<String> tablesThatMayHaveHalfTransactions() {
-        return topology.partitions().stream()
-                .map(PartitionInfo::id)
-                .filter(id -> topology.coordinatorOf(id.table()).isPresent())
-                .filter(id -> !sources.containsKey(id) || !sources.get(id).isComplete())
-                .map(PartitionId::table)
-                .distinct()
-                .toList();
+    /**
+     * The tables by name, with the recoveries that the survivors' replicas know, but their topology does not. Otherwise a
+     * coordinator could continue below the fence of a partition, which would then stay locked.
+     */
+    private static Map<String, TableInfo> withMissedRecoveries(Topology last, Map<PartitionId, Source> best) {
+        var tables = new TreeMap<String, TableInfo>();
+        last.tables().forEach(table -> tables.put(table.name(), table));
+        best.forEach((id, source) -> {
+            if (last.partition(id.coordinator()).isPresent()) {
+                long seen = source.end().newestRecoveryEpoch();
+                tables.computeIfPresent(id.table(), (name, table) -> table.withRecoveriesAtLeast(seen));
+            }
+        });
+        return tables;
     }
 
     /** The survivor that bootstraps the new {@code _meta}: one in the voter zones, if there is any. */
@@ -183,7 +190,6 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 next.leaveBehind(node.id(), survivors.contacts().contains(endpoint) ? endpoint : "");
             }
         }
-        last.tables().forEach(table -> next.put(table.afterRecovery().withBalanceDue(!table.isMeta())));
         return next;
     }
 

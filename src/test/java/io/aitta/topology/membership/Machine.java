@@ -106,7 +106,7 @@ final class Machine {
             if (log.lastIndex > 0 && (areRunning || !partition.equals(PartitionId.META))) {
                 SlotRange slots = topology.partition(partition).orElseThrow().slots();
                 Membership members = areRunning ? log.members : Membership.NONE;
-                ends.put(partition, new ReplicaEnd(slots, log.lastTerm, log.lastIndex, 0, members));
+                ends.put(partition, new ReplicaEnd(slots, log.lastTerm, log.lastIndex, 0, members, null));
             }
         });
         return ends;

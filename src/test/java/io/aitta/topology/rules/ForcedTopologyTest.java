@@ -9,8 +9,12 @@ import io.aitta.Seeds;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.space.Turns;
+import io.aitta.orchestrator.HalfTransactions;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.TurnNumber;
+import io.aitta.proto.v1.TurnState;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.Halving;
@@ -68,12 +72,39 @@ class ForcedTopologyTest {
                 .as("the recoveries of a table whose coordinator is replaced")
                 .isEqualTo(2)
                 .isEqualTo((int) forced.coordinatorOf("t").orElseThrow().term().recoveryEpoch());
-        assertThat(force(old, Map.of(t(0), LOWER)).tablesThatMayHaveHalfTransactions())
-                .contains("t");
+        assertThat(HalfTransactions.of(force(old, Map.of(t(0), LOWER)))).containsEntry("t", Turns.NONE);
         assertThat(forced.removed())
                 .extracting(RemovedNodeRecord::getClusterEndpoint)
                 .containsExactly(cluster.node("n1").message().getClusterEndpoint(), "", "");
         assertThat(TopologyCodec.decode(TopologyCodec.encode(forced))).isEqualTo(forced);
+    }
+
+    @Test
+    void theAffectedTurnsBeginAtThePartitionThatIsFurthestBehind() {
+        assertThat(HalfTransactions.of(forceWithFences(turn(3, 1), turn(2, 7)))).containsEntry("t", turn(2, 7));
+    }
+
+    @Test
+    void aCoordinatorContinuesAboveAFenceOfRecoveriesThatTheTopologyHasMissed() {
+        var fence = turn(Term.firstOfRecoveryEpoch(2).value() + 5, 1);
+
+        Topology forced = forceWithFences(turn(1, 1), fence).topology();
+
+        assertThat(forced.coordinatorOf("t").orElseThrow().term().value()).isGreaterThan(fence.getTerm());
+    }
+
+    private static TurnNumber turn(long term, long counter) {
+        return TurnNumber.newBuilder().setTerm(term).setCounter(counter).build();
+    }
+
+    private ForcedTopology forceWithFences(TurnNumber... fences) {
+        var ends = new HashMap<PartitionId, ReplicaEnd>();
+        for (int i = 0; i < fences.length; i++) {
+            var turns = TurnState.newBuilder().setNewestTurn(fences[i]).build();
+            ends.put(t(i), new ReplicaEnd(SlotRange.evenPart(i, 2), new Term(1), 1, 0, Membership.NONE, turns));
+        }
+        var survivors = new ForcedTopology.Survivors(cluster.topology(), Map.of(N4, ends), Set.of());
+        return ForcedTopology.of(survivors, "new", 0);
     }
 
     @Test
@@ -171,7 +202,7 @@ class ForcedTopologyTest {
     private ForcedTopology force(Topology last, Map<PartitionId, SlotRange> slots) {
         var contacts = Set.of(cluster.node("n1").message().getClusterEndpoint());
         Map<PartitionId, ReplicaEnd> ends =
-                Maps.transformValues(slots, range -> new ReplicaEnd(range, new Term(1), 1, 0, Membership.NONE));
+                Maps.transformValues(slots, range -> new ReplicaEnd(range, new Term(1), 1, 0, Membership.NONE, null));
         return ForcedTopology.of(new ForcedTopology.Survivors(last, Map.of(N4, ends), contacts), "new", 0);
     }
 }

@@ -165,7 +165,7 @@ class RegionRulesTest {
 
         assertThat(obstacle(topology, "west", WEST, Map.of(t(0), end(0, 1, 90))))
                 .isEmpty();
-        var arrived = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, moved));
+        var arrived = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, moved, null));
         assertThat(obstacle(topology, "west", WEST, arrived).map(Rejection::reason))
                 .contains(ErrorReason.RECOVERY_NOT_NEEDED);
     }
@@ -240,7 +240,7 @@ class RegionRulesTest {
                 .update(t(0), old -> PartitionInfo.bootstrapped(t(0), group.voters())
                         .withSlots(old.slots()))
                 .build();
-        var ends = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, group));
+        var ends = Map.of(t(0), new ReplicaEnd(SlotRange.evenPart(0, 2), new Term(1), 90, 1, group, null));
         var forced = failOver(last, ends, ends);
 
         PartitionInfo kept = forced.topology().partition(t(0)).orElseThrow();
@@ -253,8 +253,8 @@ class RegionRulesTest {
     void aSplitThatOnlyTheLogOfOneSurvivorHasIsKept() {
         SlotRange slots = SlotRange.evenPart(0, 2);
         var split = Map.of(
-                t(0), new ReplicaEnd(Halving.lowerHalf(slots), new Term(1), 91, 1, Membership.NONE),
-                t(2), new ReplicaEnd(Halving.upperHalf(slots), new Term(1), 91, 1, Membership.NONE));
+                t(0), new ReplicaEnd(Halving.lowerHalf(slots), new Term(1), 91, 1, Membership.NONE, null),
+                t(2), new ReplicaEnd(Halving.upperHalf(slots), new Term(1), 91, 1, Membership.NONE, null));
         Topology topology =
                 failOver(withLearners(), Map.of(t(0), end(0, 1, 90)), split).topology();
 
@@ -300,7 +300,7 @@ class RegionRulesTest {
 
     private static ReplicaEnd end(int partition, long term, long index) {
         var group = new Membership(List.of(E1, id("e2"), id("e3")), List.of(W1, W2));
-        return new ReplicaEnd(SlotRange.evenPart(partition, 2), new Term(term), index, 1, group);
+        return new ReplicaEnd(SlotRange.evenPart(partition, 2), new Term(term), index, 1, group, null);
     }
 
     private static ForcedTopology failOver(

@@ -47,5 +47,17 @@ enum TurnBug {
     TURN_WAITS_FOR_EVER,
     LOCK_SPANS_SPLIT,
     EXPIRY_IGNORES_LOCK,
-    FULL_DISK_REJECTS_WRITE_SET
+    FULL_DISK_REJECTS_WRITE_SET,
+
+    // ---- forced recoveries ---------------------------------------------------------------------------------------
+    /** As in release 0.3.0, a partition that holds some locks of a turn relies on holding all of them. */
+    LOST_LOCK_IS_NOT_EXPECTED,
+    /** A partition applies a write set from before its recovery under locks that it has taken afterwards. */
+    LOST_LOCK_IS_TAKEN_AGAIN,
+    /** The affected turns lack those whose write sets the coordinator has lost. */
+    REPORT_IGNORES_COORDINATOR;
+
+    boolean needsRecoveries() {
+        return compareTo(LOST_LOCK_IS_NOT_EXPECTED) >= 0;
+    }
 }

@@ -87,6 +87,12 @@ final class TurnClient {
         send(route());
     }
 
+    void flush() {
+        isDone = false;
+        add(List.of(command(Verb.FLUSH)), false, null);
+        send(COORDINATOR);
+    }
+
     private void next() {
         isDone = remaining == 0;
         if (!isDone) {

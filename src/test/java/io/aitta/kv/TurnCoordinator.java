@@ -9,6 +9,7 @@ import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.StoredWriteSets;
 import io.aitta.coordinator.TurnMessage;
 import io.aitta.coordinator.WaitingAttempt;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.TurnPartition.Reply;
 import io.aitta.kv.rows.EffectsCodec;
@@ -67,7 +68,13 @@ final class TurnCoordinator {
         if (world.bug == TurnBug.WRITE_SET_NOT_STORED) {
             store.rows.keySet().removeIf(key -> RowLayout.typeOf(key) == RowLayout.VALUE);
         }
-        current = new Primary(deposed.term + 1, store);
+        world.recoveries.onCoordinatorApplied(store);
+        continueWith(deposed.term + 1, store);
+    }
+
+    void continueWith(long term, MemoryState store) {
+        var deposed = current;
+        current = new Primary(term, store);
         world.after(world.random.nextInt(2_000) * MILLI, () -> running.remove(deposed));
     }
 
@@ -101,6 +108,7 @@ final class TurnCoordinator {
             coordinator = new EvaluatorBuilder(store, store.applied.build())
                     .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, clock))
                     .sharing(memory)
+                    .inRecoveryEpoch(RecoveryEpochs.ofTerm(term))
                     .coordinator(term, () -> world.slotMap, world.random.nextInt(Coordinator.GUESSES + 1));
             running.add(this);
             world.after(0, this::tick);
@@ -186,6 +194,7 @@ final class TurnCoordinator {
             world.after(world.delayNanos(), () -> {
                 if (current == this) {
                     TurnPartition.apply(EffectsCodec.decode(uncommitted), store);
+                    world.recoveries.onCoordinatorApplied(store);
                     uncommitted = null;
                     taken = 0;
                     var turn = coordinator.applied();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.coordinator.TurnMessage;
@@ -48,8 +49,8 @@ final class TurnPartition {
 
     final int id;
     private final TurnWorld world;
-    private final MemoryState primary = new MemoryState();
-    private final MemoryState secondary = new MemoryState();
+    private MemoryState primary = new MemoryState();
+    private MemoryState secondary = new MemoryState();
     private final ArrayDeque<Uncommitted> uncommitted = new ArrayDeque<>();
     private final ArrayDeque<Effects> unreplicated = new ArrayDeque<>();
 
@@ -80,6 +81,10 @@ final class TurnPartition {
         return SlotRanges.of(primary.applied);
     }
 
+    Locks locks() {
+        return primary.applied.getLocks();
+    }
+
     private boolean isDown() {
         return world.nanos < downUntilNanos;
     }
@@ -105,6 +110,7 @@ final class TurnPartition {
         };
         evaluator = new EvaluatorBuilder(primary, primary.applied.build())
                 .deferring(coldRows)
+                .inRecoveryEpoch(RecoveryEpochs.ofTerm(primary.applied.getAppliedTerm()))
                 .build();
     }
 
@@ -134,7 +140,10 @@ final class TurnPartition {
             byte[] operation =
                     Operation.newBuilder().setStep(plantIn(step)).build().toByteArray();
             var before = primary.applied.getLocks();
-            evaluate(new Request(null, List.of(operation)), reply);
+            evaluate(new Request(null, List.of(operation)), (outcomes, index) -> {
+                reply.accept(outcomes, index);
+                world.recoveries.onResponse(this, step);
+            });
             if (world.bug == TurnBug.UNDECLARED_KEY_IS_NOT_LOCKED && new LockedKeys(before).areHeldBy(step.getTurn())) {
                 commitAll();
                 replaceLocks(before.toBuilder());
@@ -153,6 +162,14 @@ final class TurnPartition {
             return step.toBuilder().clearWrites().build();
         } else if (world.bug == TurnBug.TIME_IS_NOT_RAISED && step.hasWrites()) {
             var writes = step.getWrites().toBuilder().clearTimestampMillis().clearTimeMicros();
+            return step.toBuilder().setWrites(writes).build();
+        } else if (world.bug == TurnBug.LOST_LOCK_IS_TAKEN_AGAIN && step.hasWrites()) {
+            var writes = step.getWrites().toBuilder().clearRecoveryEpoch();
+            return step.toBuilder().setWrites(writes).build();
+        } else if (world.bug == TurnBug.LOST_LOCK_IS_NOT_EXPECTED
+                && step.hasWrites()
+                && locks.getRecoveryEpoch() == step.getWrites().getRecoveryEpoch()) {
+            var writes = step.getWrites().toBuilder().setRecoveryEpoch(Long.MAX_VALUE);
             return step.toBuilder().setWrites(writes).build();
         }
         return step;
@@ -215,9 +232,14 @@ final class TurnPartition {
             versions.put(change.getKey(), change.getVersion());
         }
         apply(effects, primary);
+        world.recoveries.onApplied(id, effects, primary, versions);
         unreplicated.add(effects);
-        world.after(
-                world.delayNanos() + world.random.nextLong(5 * MILLI), () -> apply(unreplicated.remove(), secondary));
+        var follower = secondary;
+        world.after(world.delayNanos() + world.random.nextLong(5 * MILLI), () -> {
+            if (secondary == follower) {
+                apply(unreplicated.remove(), secondary);
+            }
+        });
     }
 
     static void apply(Effects effects, MemoryState replica) {
@@ -235,8 +257,7 @@ final class TurnPartition {
         if (isDown()) {
             return Optional.empty();
         } else if (!ignoresLag
-                && !new LockedKeys(replica.applied.getLocks())
-                        .areHeldBy(read.rows().getTurn())) {
+                && !new LockedKeys(replica.applied.getLocks()).permit(read.rows(), replica.applied.getAppliedTerm())) {
             return Optional.of(Rows.newBuilder().setIsUnlocked(true).build());
         }
         return Optional.of(
@@ -315,6 +336,19 @@ final class TurnPartition {
         reload();
         downUntilNanos = Math.max(downUntilNanos, world.nanos + downNanos);
         world.after(downNanos, this::splitIfDue);
+    }
+
+    /** A forced recovery. It takes no time, so that turns and messages from before it are still under way. */
+    void continueWith(long term, MemoryState survivor, Map<ByteString, Long> survivingVersions) {
+        primary = TurnRecoveries.copyOf(survivor);
+        primary.applied.setAppliedTerm(term);
+        secondary = TurnRecoveries.copyOf(primary);
+        versions.clear();
+        versions.putAll(survivingVersions);
+        uncommitted.clear();
+        unreplicated.clear();
+        reload();
+        world.after(0, this::splitIfDue);
     }
 
     void fillDisk(long nanos) {

@@ -24,19 +24,36 @@ class TurnSimulationTest {
         System.out.println("In all worlds: " + counts);
     }
 
+    @Test
+    void forcedRecoveriesLeaveSoundPartitionsAndReportTheIncompleteTurns() {
+        var counts = new TreeMap<String, Integer>();
+        Seeds.each(Tier.seeds("aitta.turns.seeds", 4, 16, 100), seed -> new TurnWorld(
+                        seed, TurnBug.NONE, Seeds.isRepeating())
+                .runWithRecoveries()
+                .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
+        System.out.println("In all worlds: " + counts);
+    }
+
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(TurnBug planted) {
-        Seeds.find(planted, seedThatFinds(planted), MAX_TO_FIND, seed -> new TurnWorld(seed, planted, false).run());
+        Seeds.find(planted, seedThatFinds(planted), MAX_TO_FIND, seed -> {
+            var world = new TurnWorld(seed, planted, false);
+            if (planted.needsRecoveries()) {
+                world.runWithRecoveries();
+            } else {
+                world.run();
+            }
+        });
     }
 
     private static long seedThatFinds(TurnBug planted) {
         return switch (planted) {
-            case WRITE_SET_SENT_ONCE -> 2;
+            case WRITE_SET_SENT_ONCE, LOST_LOCK_IS_TAKEN_AGAIN -> 2;
             case REVISION_IS_NOT_REPORTED -> 3;
-            case NO_FENCE, SET_ASIDE_WRITE_IS_OVERTAKEN -> 5;
+            case NO_FENCE, SET_ASIDE_WRITE_IS_OVERTAKEN, REPORT_IGNORES_COORDINATOR -> 5;
             case WATCH_IGNORES_HISTORY -> 6;
             case TURN_WAITS_FOR_EVER, PARTITION_NEVER_ASKS -> 7;
             case LOCKED_WRITE_IS_OVERTAKEN -> 9;

@@ -36,6 +36,7 @@ final class TurnWorld {
     final TurnBug bug;
     final Map<Integer, TurnPartition> partitions = new TreeMap<>();
     final TurnCoordinator coordinator;
+    final TurnRecoveries recoveries = new TurnRecoveries(this);
     final List<TurnHistory.Call> calls = new ArrayList<>();
 
     /** How often something has happened, so that a test can tell that the simulation gets there. */
@@ -54,10 +55,13 @@ final class TurnWorld {
     final boolean isMostlyLocal;
 
     boolean hasFaults = true;
+    boolean hasRecoveries;
     long nanos;
 
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::atNanos).thenComparingLong(Event::number));
+    private final List<TurnClient> clients =
+            IntStream.range(0, CLIENTS).mapToObj(id -> new TurnClient(this, id)).toList();
     private final boolean isVerbose;
     private final double lossRate;
     private final double delayRate;
@@ -87,10 +91,32 @@ final class TurnWorld {
 
     /** Runs the clients to their end, and checks what they have seen. */
     Map<String, Integer> run() {
-        var clients = IntStream.range(0, CLIENTS)
-                .mapToObj(id -> new TurnClient(this, id))
-                .toList();
-        clients.forEach(client -> client.start(isMostlyLocal ? 80 : 30));
+        runClients(isMostlyLocal ? 80 : 30);
+        TurnHistory.check(calls, KEYS);
+        return counts;
+    }
+
+    /** Runs the clients through forced recoveries. The history after the last one must be serializable again. */
+    Map<String, Integer> runWithRecoveries() {
+        hasRecoveries = true;
+        runClients(30);
+        // A delayed request would run again, if its write session was lost.
+        runUntil(() -> false, 3_000);
+        clients.get(0).flush();
+        assertThat(runUntil(() -> clients.get(0).isDone() && isAtRest(), 30_000))
+                .as("the table can be flushed")
+                .isTrue();
+        recoveries.checkReports();
+        hasRecoveries = false;
+        calls.clear();
+        hasFaults = true;
+        runClients(8);
+        TurnHistory.check(calls, KEYS);
+        return counts;
+    }
+
+    private void runClients(int requests) {
+        clients.forEach(client -> client.start(requests));
         injectFaults();
         BooleanSupplier areDone = () -> clients.stream().allMatch(TurnClient::isDone);
         runUntil(areDone, 12_000);
@@ -104,8 +130,6 @@ final class TurnWorld {
                 .isTrue();
         clients.get(0).readAllKeys();
         assertThat(runUntil(areDone, 30_000)).as("all keys can be read").isTrue();
-        TurnHistory.check(calls, KEYS);
-        return counts;
     }
 
     /** Leaves locks behind that no later transaction is going to release. */

@@ -20,7 +20,10 @@ export function httpEndpointOf(node, nodes) {
 
 export const replicasOf = (node) => (node.primaries ?? 0) + (node.secondaries ?? 0) + (node.learners ?? 0);
 
-export const nameOf = (partition) => `${partition.table}/${partition.partition}`;
+export const nameOf = (partition) => `${partition.table}/${labelOf(partition.partition)}`;
+
+/** The API gives a table's coordinator the number 256. */
+export const labelOf = (partition) => (partition === 256 ? 'coordinator' : partition);
 
 /** Whether the partition is the child of a split in progress. Its replicas are only just starting. */
 export const isSplitting = (partition) => partition.parent !== undefined && number(partition.term) === 0;

@@ -2,7 +2,7 @@
 
 import { attribute, byId, el, follow, ListTable, text } from './dom.js';
 import { bytes, clock, count, cpu, latency, millis, number, plural, rate, roundMillis, span, visible, words } from './format.js';
-import { isLive, isSplitting, maxLag, nameOf, replicasOf, slotsOf } from './model.js';
+import { isLive, isSplitting, labelOf, maxLag, nameOf, replicasOf, slotsOf } from './model.js';
 
 const UNKNOWN = '–';
 
@@ -156,7 +156,7 @@ function newMigration(one) {
 
 function updateMigration(element, one) {
   const [what, phase, progress, percent, how] = element.children;
-  text(what, `${one.table}/${one.partition}  ${way(one)}`);
+  text(what, `${nameOf(one)}  ${way(one)}`);
   text(phase, words(one.phase));
   attribute(phase, 'data-phase', one.phase);
   const done = one.phase === 'MIGRATION_PHASE_DONE' ? 100 : (one.percent ?? 0);
@@ -191,7 +191,7 @@ function requestsTable() {
       { label: 'Took', number: true, of: (one) => millis(one.millis) },
       { label: 'Parts', wide: true, of: (one) => stages(one) },
       { label: 'Key', wide: true, of: (one) => el('code', {}, visible(one.key ?? '')) },
-      { label: 'Partition', number: true, of: (one) => one.partition ?? UNKNOWN },
+      { label: 'Partition', number: true, of: (one) => labelOf(one.partition) ?? UNKNOWN },
       { label: 'Outcome', of: (one) => one.outcome },
       { label: 'Node', of: (one) => one.node },
       { label: 'Request', of: (one) => el('code', { class: 'quiet', title: one.trace_id ? `trace ${one.trace_id}` : null }, one.request_id ?? '') },

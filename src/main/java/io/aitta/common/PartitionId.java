@@ -19,13 +19,16 @@ public record PartitionId(String table, long tableEpoch, int partition) implemen
      */
     public static final int COORDINATOR = KeyHash.BUCKETS;
 
+    /** What operators read and type instead of {@link #COORDINATOR}. */
+    public static final String COORDINATOR_LABEL = "coordinator";
+
     public PartitionId {
         if (table.isEmpty() || tableEpoch < 0 || partition < 0) {
             throw new IllegalArgumentException("no partition: " + table + "@" + tableEpoch + "/" + partition);
         }
     }
 
-    /** Parses the format of {@link #toString()}. Table names contain neither '@' nor '/'. */
+    /** Parses the format of {@link #encoded()}. Table names contain neither '@' nor '/'. */
     public static PartitionId parse(String text) {
         int at = text.lastIndexOf('@');
         int slash = text.lastIndexOf('/');
@@ -62,8 +65,28 @@ public record PartitionId(String table, long tableEpoch, int partition) implemen
         return byEpoch != 0 ? byEpoch : Integer.compare(partition, other.partition);
     }
 
+    /** The id on disk and between nodes, such as "users@7/256". The format must never change. */
+    public String encoded() {
+        return table + "@" + tableEpoch + "/" + partition;
+    }
+
+    /** A partition's number as operators read and type it: "3", or "coordinator". */
+    public static String label(int partition) {
+        return partition == COORDINATOR ? COORDINATOR_LABEL : Integer.toUnsignedString(partition);
+    }
+
+    /** Such as "users/3", or "users/coordinator". */
+    public static String label(String table, int partition) {
+        return table + "/" + label(partition);
+    }
+
+    public String label() {
+        return label(table, partition);
+    }
+
+    /** Only for logs and messages, such as "users@7/coordinator". Programs need {@link #encoded()}. */
     @Override
     public String toString() {
-        return table + "@" + tableEpoch + "/" + partition;
+        return table + "@" + tableEpoch + "/" + label(partition);
     }
 }

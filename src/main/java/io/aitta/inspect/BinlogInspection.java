@@ -60,6 +60,10 @@ final class BinlogInspection {
 
     /** The name of the partition, such as {@code users@3/0}. */
     static String partition(OfflineBinlog.Replica replica) {
+        return partitionId(replica).map(PartitionId::toString).orElseGet(() -> encodedPartition(replica));
+    }
+
+    private static String encodedPartition(OfflineBinlog.Replica replica) {
         String id = replica.persistenceId();
         return id.substring(id.indexOf('|') + 1);
     }
@@ -67,7 +71,7 @@ final class BinlogInspection {
     /** The partition of a binlog; empty if the binlog does not belong to a partition. */
     static Optional<PartitionId> partitionId(OfflineBinlog.Replica replica) {
         try {
-            return Optional.of(PartitionId.parse(partition(replica)));
+            return Optional.of(PartitionId.parse(encodedPartition(replica)));
         } catch (IllegalArgumentException e) {
             return Optional.empty();
         }

@@ -211,10 +211,10 @@ final class ForcedRecovery {
             PartitionId id = partition.id();
             var end = Optional.ofNullable(forced.sources().get(id)).map(ForcedTopology.Source::end);
             if (id.isCoordinator()) {
-                lines.add(id.table() + "/" + id.partition() + " (coordinator): "
+                lines.add(id.label() + ": "
                         + end.map(ForcedRecovery::kept).orElse("replaced with an empty one; it holds no keys"));
             } else if (!id.equals(PartitionId.META)) {
-                lines.add(id.table() + "/" + id.partition() + " (slots "
+                lines.add(id.label() + " (slots "
                         + partition.slots().first() + " to "
                         + partition.slots().last() + "): "
                         + end.map(ForcedRecovery::kept)

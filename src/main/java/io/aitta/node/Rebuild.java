@@ -51,7 +51,7 @@ record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
     /** Persists the decision. If this throws, the decision may or may not be durable. */
     void savePending(Path dataDir) throws IOException {
         var text = new StringBuilder().append(decidedAt).append('\n');
-        new TreeMap<>(terms).forEach((partition, term) -> text.append(partition + " " + term + "\n"));
+        new TreeMap<>(terms).forEach((partition, term) -> text.append(partition.encoded() + " " + term + "\n"));
         DurableFile.replace(dataDir.resolve(PENDING), (checksum(text.toString()) + "\n" + text).getBytes(UTF_8));
     }
 

@@ -102,7 +102,7 @@ final class RebuildCheck {
         if (node.getCorrupt()) {
             return Optional.of("has corrupt data too");
         }
-        var replica = node.getReplicasMap().get(group.partition().toString());
+        var replica = node.getReplicasMap().get(group.partition().encoded());
         if (replica == null || replica.getState().getFailed()) {
             return Optional.of("has no running replica");
         }

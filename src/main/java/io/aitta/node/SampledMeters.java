@@ -291,7 +291,7 @@ final class SampledMeters {
 
     private static Tags labels(PartitionId partition, Set<PartitionId> labelled) {
         return labelled.contains(partition)
-                ? Tags.of("table", partition.table(), "partition", String.valueOf(partition.partition()))
+                ? Tags.of("table", partition.table(), "partition", PartitionId.label(partition.partition()))
                 : Tags.of("table", OTHER, "partition", OTHER);
     }
 

@@ -16,6 +16,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.properties.CanBeAnnotated;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.lang.ArchRule;
+import io.aitta.common.PartitionId;
 import io.aitta.node.Main;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -105,6 +106,17 @@ class LayersTest {
     @AfterAll
     static void releaseClasses() {
         aitta = null;
+    }
+
+    /** The two forms differ only for a coordinator, so few other tests would notice the wrong one. */
+    @Test
+    void partitionIdsAreStoredAndSentInTheirEncodedForm() {
+        var coordinator = new PartitionId("t", 7, PartitionId.COORDINATOR);
+        assertThat(coordinator).hasToString("t@7/coordinator");
+        assertThat(coordinator.encoded()).isEqualTo("t@7/256");
+        assertThat(aitta.get(PartitionId.class).getMethod("toString").getAccessesToSelf())
+                .as("calls of toString() that must be encoded()")
+                .allMatch(call -> call.getOriginOwner().getPackageName().equals("io.aitta.inspect"));
     }
 
     @Test

@@ -18,7 +18,7 @@ final class LeftOnDisk {
         var partitions = new TreeSet<String>();
         try (var store = RocksStore.open(data.resolve("store"), 8 << 20, 8 << 20)) {
             partitions.addAll(
-                    store.partitions().stream().map(PartitionId::toString).collect(Collectors.toSet()));
+                    store.partitions().stream().map(PartitionId::encoded).collect(Collectors.toSet()));
         }
         for (var persistenceId : OfflineJournal.persistenceIds(data.resolve("journal"))) {
             partitions.add(persistenceId.substring(persistenceId.indexOf('|') + 1));

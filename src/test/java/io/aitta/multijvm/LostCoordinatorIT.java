@@ -30,7 +30,7 @@ class LostCoordinatorIT {
     private static final String TABLE = "t";
     private static final int WRITERS = 8;
     private static final Duration LIMIT = Duration.ofSeconds(90);
-    private static final Pattern ADVICE = Pattern.compile("aitta (partition recover t 256 --unsafe)");
+    private static final Pattern ADVICE = Pattern.compile("aitta (partition recover t coordinator --unsafe)");
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -58,7 +58,7 @@ class LostCoordinatorIT {
         stage.say("%s", check(shell));
         Await.until("a key that was not locked is written", LIMIT, () -> succeeds(table, "SET", "c", "1"));
 
-        String recover = "--timeout 30s partition recover t 256 --unsafe --yes-i-accept-loss";
+        String recover = "--timeout 30s partition recover t coordinator --unsafe --yes-i-accept-loss";
         assertThat(shell.runLine(recover).status()).as("its node may come back").isNotZero();
         Await.until(
                 "the node is declared lost",
@@ -77,7 +77,7 @@ class LostCoordinatorIT {
                 .extracting(value -> value.getText().toStringUtf8())
                 .containsExactly("last", "last");
         Await.until(() -> "the table is well: " + check(shell), LIMIT, () -> !check(shell)
-                .matches("(?s).*\\bt/\\d.*"));
+                .matches("(?s).*\\bt/(\\d|coordinator).*"));
     }
 
     /** Moves the coordinator to a node without a partition of the table, and returns that node. */
@@ -88,7 +88,7 @@ class LostCoordinatorIT {
                 .filter(node -> node != cluster.orchestrator())
                 .findFirst()
                 .orElseThrow();
-        succeeds(shell, "migrate t 256 " + holder + " " + target.id);
+        succeeds(shell, "migrate t coordinator " + holder + " " + target.id);
         commands.awaitSettled();
         return target;
     }

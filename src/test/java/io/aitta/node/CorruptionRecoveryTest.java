@@ -249,7 +249,7 @@ class CorruptionRecoveryTest {
                 node,
                 NodeReport.newBuilder()
                         .setCorrupt(corrupt)
-                        .putReplicas(PARTITION.toString(), replica.build())
+                        .putReplicas(PARTITION.encoded(), replica.build())
                         .build());
     }
 }

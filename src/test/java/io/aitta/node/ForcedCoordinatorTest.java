@@ -65,7 +65,7 @@ class ForcedCoordinatorTest {
                     .isEqualTo(2);
 
             String report = Files.readString(dir.resolve("force-new-cluster.txt"));
-            assertThat(report).contains("t/256 (coordinator): replaced", "parts of transactions", "aitta " + ADVICE);
+            assertThat(report).contains("t/coordinator: replaced", "parts of transactions", "aitta " + ADVICE);
             assertThat(report).containsPattern("those of turn \\d+\\.\\d+ and of later turns");
             client.table("t").set("a", "half of a transaction").await();
             succeeds(node, ADVICE.replace("LOCATION", backups.toString()));

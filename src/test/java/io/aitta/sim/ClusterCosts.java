@@ -118,10 +118,10 @@ final class ClusterCosts {
     private static int usageBytes(NodeId node, Topology topology) {
         var report = UsageReport.newBuilder();
         for (PartitionInfo partition : topology.partitionsOn(node)) {
-            report.putReplicaBytes(partition.id().toString(), REPLICA_BYTES);
+            report.putReplicaBytes(partition.id().encoded(), REPLICA_BYTES);
             if (partition.preferredPrimary().equals(node)) {
                 report.putPrimaries(
-                        partition.id().toString(),
+                        partition.id().encoded(),
                         PrimaryUsage.newBuilder()
                                 .setFirstSlot(partition.slots().first())
                                 .setLastSlot(partition.slots().last())

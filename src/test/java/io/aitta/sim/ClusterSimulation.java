@@ -471,7 +471,7 @@ final class ClusterSimulation {
     }
 
     byte[] splitEntry(PartitionId child) {
-        byte[] batch = operations.add(Operation.set("split", child.toString()), 0);
+        byte[] batch = operations.add(Operation.set("split", child.encoded()), 0);
         splitEntries.put(batch, child);
         return batch;
     }

@@ -28,7 +28,7 @@ public final class CatchUpAdvice {
 
     static String describe(CatchUpReport report, NodeId primary, long budgetBytes) {
         var id = PartitionId.parse(report.getPartition());
-        String replica = "the replica of " + id.table() + "/" + id.partition() + " on node " + report.getNode();
+        String replica = "the replica of " + id.label() + " on node " + report.getNode();
         String facts = String.format(
                 Locale.ROOT,
                 "It receives %,d KiB/s, its snapshot has about %,d MiB, clients write %,d KiB/s, and node %s may retain"

@@ -587,7 +587,7 @@ final class CheckRules {
                     partition,
                     isCoordinator(partition)
                             ? "has lost all its replicas. It holds no keys, so it can be replaced: aitta partition recover "
-                                    + partition.getTable() + " " + PartitionId.COORDINATOR + " --unsafe"
+                                    + partition.getTable() + " coordinator --unsafe"
                             : "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
         } else if (isCoordinator(partition)) {
             about(
@@ -694,7 +694,7 @@ final class CheckRules {
         report.getExpiryLagMillisMap().forEach((partition, millis) -> {
             if (millis > MAX_EXPIRY_LAG_MILLIS) {
                 var id = PartitionId.parse(partition);
-                String message = id.table() + "/" + id.partition() + " is " + millis / 1_000
+                String message = id.label() + " is " + millis / 1_000
                         + " s behind in removing expired keys: they read as missing, but still take space, and their"
                         + " events are late. If this lasts, check the load and the disk of node " + node;
                 add(CHECK_VERDICT_DEGRADED, CHECK_KIND_EXPIRY, message)
@@ -806,8 +806,7 @@ final class CheckRules {
     }
 
     private static String name(Partition partition) {
-        return partition.getTable() + "/" + partition.getPartition()
-                + (isCoordinator(partition) ? " (coordinator)" : "");
+        return PartitionId.label(partition.getTable(), partition.getPartition());
     }
 
     private static boolean isCoordinator(Partition partition) {

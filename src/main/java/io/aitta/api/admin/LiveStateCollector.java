@@ -57,7 +57,7 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
 
         /** A node's report on its replica of a partition; empty if the node did not respond, or has no such replica. */
         Optional<ReplicaReport> replica(PartitionId partition, NodeId node) {
-            return node(node).map(report -> report.getReplicasMap().get(partition.toString()));
+            return node(node).map(report -> report.getReplicasMap().get(partition.encoded()));
         }
 
         /** The primary's report on a partition's Raft group; empty if no primary has responded. */

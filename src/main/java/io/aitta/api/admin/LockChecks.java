@@ -39,13 +39,13 @@ record LockChecks(Topology topology, LiveStateCollector.Reports reports) {
                 .setNode(node.value())
                 .setTable(id.table())
                 .setPartition(id.partition())
-                .setMessage(id.table() + "/" + id.partition() + " has had keys locked for " + millis / 1_000
+                .setMessage(id.label() + " has had keys locked for " + millis / 1_000
                         + " s, so their writes and strong reads fail. Only the table's coordinator releases them. "
                         + advice(coordinator, node));
     }
 
     private String advice(PartitionInfo coordinator, NodeId lockedOn) {
-        String name = coordinator.id().table() + " " + PartitionId.COORDINATOR;
+        String name = coordinator.id().table() + " " + PartitionId.COORDINATOR_LABEL;
         String recover = "aitta partition recover " + name + " --unsafe";
         if (topology.hasLostAllReplicas(coordinator)) {
             return "It has lost all its replicas. Replace it: " + recover;

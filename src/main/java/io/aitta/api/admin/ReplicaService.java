@@ -92,8 +92,10 @@ record ReplicaService(
         return topology.partition(table, number)
                 .orElseThrow(() -> AdminCommandSender.rejected(new Rejection(
                         ErrorReason.PARTITION_NOT_FOUND,
-                        "table '" + table + "' has partitions 0 to " + (partitions - 1) + ", not "
-                                + Integer.toUnsignedString(number),
+                        number == PartitionId.COORDINATOR
+                                ? "table '" + table + "' has no coordinator; only a split table has one"
+                                : "table '" + table + "' has partitions 0 to " + (partitions - 1) + ", not "
+                                        + Integer.toUnsignedString(number),
                         Optional.of("partition"))));
     }
 

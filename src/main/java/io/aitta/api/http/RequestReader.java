@@ -15,6 +15,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.api.ApiException;
 import io.aitta.common.Exceptions;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.HashMap;
 import java.util.List;
@@ -54,7 +55,10 @@ final class RequestReader {
     static Message read(ApiRoute route, List<String> variables, List<Pair<String, String>> query, String body) {
         var reader = new RequestReader(route);
         for (int i = 0; i < variables.size(); i++) {
-            reader.add(route.variables().get(i), JSON.getNodeFactory().textNode(variables.get(i)));
+            String name = route.variables().get(i);
+            boolean isCoordinator = name.equals("partition") && variables.get(i).equals(PartitionId.COORDINATOR_LABEL);
+            String value = isCoordinator ? Integer.toString(PartitionId.COORDINATOR) : variables.get(i);
+            reader.add(name, JSON.getNodeFactory().textNode(value));
         }
         if (route.method() == ApiRoute.Method.GET) {
             query.forEach(parameter ->

@@ -179,7 +179,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         }
 
         private void send(Published published) {
-            var named = PartitionPublished.newBuilder().setPartition(id.toString());
+            var named = PartitionPublished.newBuilder().setPartition(id.encoded());
             var committed = Broadcast.newBuilder().setCommitted(named.setPublished(published));
             var delivered = Broadcast.newBuilder()
                     .setDelivered(named.setPublished(Published.newBuilder().setSequence(published.getSequence())))

@@ -2,7 +2,6 @@ package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Numbers;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribeNodeRequest;
@@ -63,7 +62,7 @@ abstract class AdminCliCommand extends CliCommand {
 
     /** Returns one partition with the current state of its replicas. */
     final DescribePartitionResponse describePartition(String table, int partition) {
-        var request = DescribePartitionRequest.newBuilder().setTable(table).setPartition(Numbers.partition(partition));
+        var request = DescribePartitionRequest.newBuilder().setTable(table).setPartition(partition);
         return admin().describePartition(request.build());
     }
 
@@ -129,7 +128,8 @@ abstract class AdminCliCommand extends CliCommand {
         @Parameters(
                 index = "1",
                 paramLabel = "PARTITION",
-                description = "The number of the partition, from 0; 256 for the table's coordinator.")
+                converter = PartitionConverter.class,
+                description = PartitionConverter.HELP)
         int partition;
     }
 

@@ -9,6 +9,7 @@ import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
@@ -180,7 +181,7 @@ final class CheckCommand extends CliCommand {
         for (Comparison one : compared) {
             for (ReplicaDigest replica : one.response().getReplicasList()) {
                 if (replica.getResult() != ComparisonResult.COMPARISON_RESULT_EQUAL) {
-                    text.append(one.table() + "/" + one.partition() + " on node " + replica.getNode()
+                    text.append(PartitionId.label(one.table(), one.partition()) + " on node " + replica.getNode()
                             + (replica.getResult() == ComparisonResult.COMPARISON_RESULT_DIFFERENT
                                     ? " differs at log index " + replica.getLogIndex()
                                     : " was not compared")

@@ -3,10 +3,10 @@ package io.aitta.cli.cluster;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
-import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Durations;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
@@ -61,7 +61,7 @@ final class MoveCommands {
         final MigrateResponse addReplica(String table, int partition, String node, boolean learner) {
             var request = AddReplicaRequest.newBuilder()
                     .setTable(table)
-                    .setPartition(Numbers.partition(partition))
+                    .setPartition(partition)
                     .setNode(node)
                     .setLearner(learner);
             epoch.expected().ifPresent(request::setExpectedEpoch);
@@ -71,7 +71,7 @@ final class MoveCommands {
         final MigrateResponse removeReplica(String table, int partition, String node) {
             var request = RemoveReplicaRequest.newBuilder()
                     .setTable(table)
-                    .setPartition(Numbers.partition(partition))
+                    .setPartition(partition)
                     .setNode(node);
             epoch.expected().ifPresent(request::setExpectedEpoch);
             return admin().removeReplica(request.build());
@@ -88,8 +88,8 @@ final class MoveCommands {
                     .orElseThrow(() -> new CommandException(
                             ExitStatus.OUTCOME_UNKNOWN,
                             "move " + move.getId() + " has finished, but its result is no longer stored; "
-                                    + "'aitta partition describe " + move.getTable() + " " + move.getPartition()
-                                    + "' shows the present replicas"));
+                                    + "'aitta partition describe " + move.getTable() + " "
+                                    + PartitionId.label(move.getPartition()) + "' shows the present replicas"));
             if (MovesReport.hasEnded(now)) {
                 return Status.done(now);
             }
@@ -103,7 +103,11 @@ final class MoveCommands {
         @Parameters(index = "0", paramLabel = "TABLE", description = "The table.")
         String table;
 
-        @Parameters(index = "1", paramLabel = "PARTITION", description = "The number of the partition, from 0.")
+        @Parameters(
+                index = "1",
+                paramLabel = "PARTITION",
+                converter = PartitionConverter.class,
+                description = PartitionConverter.HELP)
         int partition;
     }
 
@@ -136,7 +140,8 @@ final class MoveCommands {
                 index = "1",
                 arity = "0..1",
                 paramLabel = "PARTITION",
-                description = "The number of the partition, from 0.")
+                converter = PartitionConverter.class,
+                description = PartitionConverter.HELP)
         private @Nullable Integer partition;
 
         @Parameters(index = "2", arity = "0..1", paramLabel = "FROM", description = "The node that loses the replica.")
@@ -157,7 +162,7 @@ final class MoveCommands {
             }
             var request = MigrateRequest.newBuilder()
                     .setTable(table)
-                    .setPartition(Numbers.partition(partition))
+                    .setPartition(partition)
                     .setFrom(from)
                     .setTo(to);
             epoch.expected().ifPresent(request::setExpectedEpoch);
@@ -228,11 +233,11 @@ final class MoveCommands {
         int execute() {
             var request = TransferPrimaryRequest.newBuilder()
                     .setTable(table)
-                    .setPartition(Numbers.partition(partition))
+                    .setPartition(partition)
                     .setNode(node);
             var response = admin().transferPrimary(request.build());
             if (response.getDone()) {
-                String what = "node " + node + " is primary of " + table + "/" + partition;
+                String what = "node " + node + " is primary of " + PartitionId.label(table, partition);
                 return printResult(what + ", epoch " + response.getEpoch(), response);
             }
             print(response, unused -> "");

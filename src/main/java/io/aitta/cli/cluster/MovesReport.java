@@ -5,6 +5,7 @@ import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.ProgressDisplay;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.PlannedMove;
@@ -119,7 +120,7 @@ final class MovesReport {
     }
 
     static String partition(Migration migration) {
-        return migration.getTable() + "/" + migration.getPartition();
+        return PartitionId.label(migration.getTable(), migration.getPartition());
     }
 
     static String move(Migration migration) {
@@ -161,7 +162,7 @@ final class MovesReport {
         return plan.getMovesCount() == 0
                 ? ""
                 : new TextTable<PlannedMove>()
-                        .column("PARTITION", move -> move.getTable() + "/" + move.getPartition())
+                        .column("PARTITION", move -> PartitionId.label(move.getTable(), move.getPartition()))
                         .column("MOVE", move -> move(move.getFrom(), move.getTo(), move.getLearner()))
                         .column("CAUSE", PlannedMove::getCause)
                         .of(plan.getMovesList());

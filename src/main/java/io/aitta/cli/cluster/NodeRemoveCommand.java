@@ -107,9 +107,9 @@ final class NodeRemoveCommand extends AdminCliCommand.ForNode {
                     .append(": ")
                     .append(partitions.stream()
                             .limit(MAX_NAMED)
-                            .map(partition -> partition.getTable() + "/" + partition.getPartition()
+                            .map(partition -> PartitionId.label(partition.getTable(), partition.getPartition())
                                     + (partition.getPartition() == PartitionId.COORDINATOR
-                                            ? " (a coordinator, without keys)"
+                                            ? " (without keys)"
                                             : ""))
                             .collect(Collectors.joining(", ")));
             if (partitions.size() > MAX_NAMED) {

@@ -4,7 +4,6 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
 import io.aitta.cli.command.JsonResponse;
-import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.Text;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.space.AffectedTurns;
@@ -107,7 +106,7 @@ final class PartitionCommand extends CommandGroup {
 
     static String text(DescribePartitionResponse response) {
         Partition partition = response.getPartition();
-        return partition.getTable() + "/" + partition.getPartition() + ": " + Text.label(partition.getState())
+        return PartitionId.label(partition.getTable(), partition.getPartition()) + ": " + Text.label(partition.getState())
                 + ", term "
                 + partition.getTerm() + ", " + partition.getReplicasWanted() + " voters wanted, epoch "
                 + response.getEpoch() + "\n\n" + TopologyReport.replicas(partition)
@@ -146,7 +145,7 @@ final class PartitionCommand extends CommandGroup {
                         + "enough, and EVENTUAL reads still work. Lost replicas that come back later are deleted.",
                 "The command shows the replicas and asks for two confirmations. 'aitta query --diff' shows "
                         + "the recovery later. It is rejected with RECOVERY_NOT_NEEDED if there is a majority.",
-                "A table's coordinator (partition 256) holds no keys. If all its nodes were removed with --force, it is "
+                "A table's coordinator holds no keys. If all its nodes were removed with --force, it is "
                         + "replaced with an empty one. Its last transactions may then be applied in only some partitions."
             },
             footer = {
@@ -170,7 +169,7 @@ final class PartitionCommand extends CommandGroup {
 
         @Override
         int execute() {
-            String name = table + "/" + partition;
+            String name = PartitionId.label(table, partition);
             if (!unsafe) {
                 throw CommandException.badInput(
                         "writes of " + Text.quote(name)
@@ -189,7 +188,7 @@ final class PartitionCommand extends CommandGroup {
             }
             var request = RecoverPartitionRequest.newBuilder()
                     .setTable(table)
-                    .setPartition(Numbers.partition(partition))
+                    .setPartition(partition)
                     .addAllSurvivors(survivors)
                     .setAcceptLoss(true);
             var response = admin().recoverPartition(request.build());

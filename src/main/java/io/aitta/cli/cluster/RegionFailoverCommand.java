@@ -132,7 +132,7 @@ final class RegionFailoverCommand extends AdminCliCommand {
                 + "lost nodes: " + String.join(", ", response.getLostNodesList()) + "\n\n"
                 + new TextTable<KeptPartition>()
                         .column("TABLE", KeptPartition::getTable)
-                        .column("PARTITION", KeptPartition::getPartition)
+                        .column("PARTITION", kept -> PartitionId.label(kept.getPartition()))
                         .column("KEPT FROM", KeptPartition::getNode)
                         .column("LOG INDEX", KeptPartition::getLogIndex)
                         .column("LOST", RegionFailoverCommand::loss)
@@ -160,7 +160,7 @@ final class RegionFailoverCommand extends AdminCliCommand {
     private static String loss(KeptPartition partition) {
         if (partition.getNode().isEmpty()) {
             return partition.getPartition() == PartitionId.COORDINATOR
-                    ? "no keys: this is the table's coordinator, which is replaced"
+                    ? "no keys: it is replaced with an empty one"
                     : "EVERYTHING: no survivor has a replica";
         } else if (partition.getComplete()) {
             return "nothing: a majority of its voters has survived";

@@ -4,6 +4,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.TextTable;
+import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.SlowRequest;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Option;
                     + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
                     + "(waiting for the binlog), JOURNAL (write and fsync), REPLICATION (until a majority has "
                     + "it) and APPLY (writing to the store). The rest is the time between nodes.",
-            "Requests that crossed partitions are shown with partition 256, the table's coordinator.",
+            "Requests that crossed partitions are shown as TABLE/coordinator.",
             "--table prints only requests to one table, --node only those that one node received."
         },
         footer = {
@@ -66,7 +67,7 @@ final class SlowLogCommand extends AdminCliCommand {
     private static String hotKeys(GetSlowLogResponse slow) {
         return slow.getHotKeysList().stream()
                 .map(hot -> "hot key '" + hot.getKey() + "': its slot " + hot.getSlot() + " gets " + hot.getPercent()
-                        + " % of the writes to " + hot.getTable() + "/" + hot.getPartition() + "\n")
+                        + " % of the writes to " + PartitionId.label(hot.getTable(), hot.getPartition()) + "\n")
                 .collect(Collectors.joining());
     }
 
@@ -75,7 +76,7 @@ final class SlowLogCommand extends AdminCliCommand {
                 .column("TIME", one -> Instant.ofEpochMilli(one.getWallTimeMillis()))
                 .column("NODE", SlowRequest::getNode)
                 .column("OPERATION", SlowRequest::getOperation)
-                .column("TABLE", one -> one.getTable() + (one.hasPartition() ? "/" + one.getPartition() : ""))
+                .column("TABLE", one -> one.getTable() + (one.hasPartition() ? "/" + PartitionId.label(one.getPartition()) : ""))
                 .column("KEY", SlowRequest::getKey)
                 .column("MS", one -> millis(one.getMillis()))
                 .column("QUEUE", stage(WriteStages::getQueueMillis))

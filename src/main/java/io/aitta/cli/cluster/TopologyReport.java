@@ -135,7 +135,7 @@ final class TopologyReport {
     static String partitions(List<Partition> partitions) {
         return new TextTable<Partition>()
                 .column("TABLE", Partition::getTable)
-                .column("PARTITION", Partition::getPartition)
+                .column("PARTITION", partition -> PartitionId.label(partition.getPartition()))
                 .column("SLOTS", TopologyReport::slots)
                 .column("TERM", Partition::getTerm)
                 .column("PRIMARY", partition -> holders(partition, Role.ROLE_PRIMARY))
@@ -173,7 +173,7 @@ final class TopologyReport {
 
     private static String slots(Partition partition) {
         if (partition.getPartition() == PartitionId.COORDINATOR) {
-            return "coordinator";
+            return "";
         }
         boolean isSplitting = partition.hasParent() && partition.getTerm() == 0;
         return partition.getFirstSlot() + "-" + partition.getLastSlot()
@@ -199,7 +199,7 @@ final class TopologyReport {
     static String livePartitions(List<Partition> partitions) {
         return new TextTable<Partition>()
                 .column("TABLE", Partition::getTable)
-                .column("PARTITION", Partition::getPartition)
+                .column("PARTITION", partition -> PartitionId.label(partition.getPartition()))
                 .column("SLOTS", TopologyReport::slots)
                 .column("SIZE", load(load -> ByteSizes.approximate(load.getStoreBytes())))
                 .column("BUSY", load(load -> load.getBusyPercent() + " %"))
@@ -281,7 +281,7 @@ final class TopologyReport {
     static String replicasOn(String node, List<Partition> partitions) {
         return new TextTable<Placement>()
                 .column("TABLE", row -> row.partition.getTable())
-                .column("PARTITION", row -> row.partition.getPartition())
+                .column("PARTITION", row -> PartitionId.label(row.partition.getPartition()))
                 .column("ROLE", row -> row.replica.getRole())
                 .column("STATE", row -> state(row.replica.getState()))
                 .column("LOG INDEX", row -> row.replica.getState().getLogIndex())

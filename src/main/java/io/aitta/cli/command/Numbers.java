@@ -1,7 +1,6 @@
 package io.aitta.cli.command;
 
 import io.aitta.common.KeyHash;
-import io.aitta.common.PartitionId;
 import org.jspecify.annotations.Nullable;
 
 /** Validates user-supplied numbers and durations before anything is sent to the cluster. */
@@ -28,15 +27,5 @@ public final class Numbers {
         if (limit != null && limit < 1) {
             throw CommandException.badInput("--limit must be at least 1, not " + limit);
         }
-    }
-
-    /**
-     * Validates and returns a partition number.
-     *
-     * @throws CommandException if no table can have such a partition
-     */
-    public static int partition(int number) {
-        checkWithin("PARTITION", number, 0, PartitionId.COORDINATOR);
-        return number;
     }
 }

@@ -45,7 +45,7 @@ public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology
             for (PartitionInfo partition : topology.partitionsOf(table.name())) {
                 long straddling = spans.isEmpty() ? 0 : straddling(partition.slots(), spans);
                 if (straddling > 0 && usage.getStraddlingRequestsCount() < UsageMeter.MAX_PRIMARIES) {
-                    usage.putStraddlingRequests(partition.id().toString(), straddling);
+                    usage.putStraddlingRequests(partition.id().encoded(), straddling);
                 }
             }
         }

@@ -339,13 +339,13 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .sorted(Comparator.comparing(
                         entry -> entry.getValue().getReady() && entry.getValue().getIncomplete() == 0))
                 .limit(MAX_PER_MESSAGE)
-                .forEach(entry -> report.putIndexes(entry.getKey().toString(), entry.getValue()));
+                .forEach(entry -> report.putIndexes(entry.getKey().encoded(), entry.getValue()));
     }
 
     /** The largest values above 0 of one gauge of the replicas, by partition. */
     private Map<String, Long> largest(ToLongFunction<ReplicaGauges> gauge) {
         return replicas.all().stream()
-                .map(replica -> Map.entry(replica.id().toString(), gauge.applyAsLong(replica.gauges())))
+                .map(replica -> Map.entry(replica.id().encoded(), gauge.applyAsLong(replica.gauges())))
                 .filter(value -> value.getValue() > 0)
                 .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_PER_MESSAGE)
@@ -410,7 +410,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         query.getPartitionsList().stream()
                 .map(PartitionId::parse)
                 .filter(held::contains)
-                .forEach(id -> report.putReplicas(id.toString(), describe(id)));
+                .forEach(id -> report.putReplicas(id.encoded(), describe(id)));
     }
 
     private ReplicaReport describe(PartitionId id) {

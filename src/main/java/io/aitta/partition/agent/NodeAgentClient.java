@@ -44,7 +44,7 @@ public class NodeAgentClient {
     /** A query for the replicas of these partitions, to which other parts can be added. */
     public static NodeQuery.Builder replicasOf(Collection<PartitionId> partitions) {
         return NodeQuery.newBuilder()
-                .addAllPartitions(partitions.stream().map(PartitionId::toString).toList());
+                .addAllPartitions(partitions.stream().map(PartitionId::encoded).toList());
     }
 
     /** The node's report on itself, with the offset of its clock from this node's. */

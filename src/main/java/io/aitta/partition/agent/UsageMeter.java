@@ -92,7 +92,7 @@ public final class UsageMeter {
                         size.getValue() > NEGLIGIBLE_BYTES && !size.getKey().equals(PartitionId.META))
                 .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_REPLICAS)
-                .forEach(size -> report.putReplicaBytes(size.getKey().toString(), size.getValue()));
+                .forEach(size -> report.putReplicaBytes(size.getKey().encoded(), size.getValue()));
         Optional.ofNullable(node.topology().get())
                 .ifPresent(
                         topology -> new CrossPartitionReports(node.metrics().crossPartition(), topology).addTo(report));
@@ -112,7 +112,7 @@ public final class UsageMeter {
         for (var replica : node.replicas().all()) {
             replica.indexes().ifPresent(indexes -> {
                 sizes.merge(replica.id(), indexes.getDiskBytes(), Long::sum);
-                report.putIndexesUnreadyMillis(replica.id().toString(), indexes.getUnreadyMillis());
+                report.putIndexesUnreadyMillis(replica.id().encoded(), indexes.getUnreadyMillis());
             });
         }
         return sizes;
@@ -124,7 +124,7 @@ public final class UsageMeter {
                 .sorted(Comparator.comparingLong(size).reversed())
                 .limit(MAX_PRIMARIES)
                 .collect(Collectors.toMap(
-                        replica -> replica.id().toString(),
+                        replica -> replica.id().encoded(),
                         replica -> primary(replica, requireNonNull(owned.get(replica)), size.applyAsLong(replica))));
     }
 

@@ -218,7 +218,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     /** The persistence id. It has the node's name, because several nodes may share a database. */
     public static String persistenceId(NodeId node, PartitionId partition) {
-        return persistenceIdPrefix(node) + partition;
+        return persistenceIdPrefix(node) + partition.encoded();
     }
 
     public static String persistenceIdPrefix(NodeId node) {

@@ -57,7 +57,7 @@ final class QueryRunner {
         try {
             node.queryThreads().execute(() -> {
                 try {
-                    search.answer(searches.cursor(search.call, search.query.isResp3(), partition.toString()));
+                    search.answer(searches.cursor(search.call, search.query.isResp3(), partition.encoded()));
                 } catch (RedisException error) {
                     search.fail(error);
                 }
@@ -143,6 +143,6 @@ final class QueryRunner {
                 view,
                 search.query.isResp3(),
                 budget,
-                input.partition().toString());
+                input.partition().encoded());
     }
 }

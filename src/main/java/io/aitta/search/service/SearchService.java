@@ -84,7 +84,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
     }
 
     private Path directoryOf(PartitionId partition) {
-        return directory.resolve(partition.toString().replace('/', '#'));
+        return directory.resolve(partition.encoded().replace('/', '#'));
     }
 
     @Override

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Journal implements AutoCloseable {
     private static final String INSTANCE = "aitta.journal.instance";
-    private static final String META = "|" + PartitionId.META;
+    private static final String META = "|" + PartitionId.META.encoded();
     // Pekko creates the plugins from a Config, so the Config must name the journal. In tests, several nodes may share a
     // process.
     private static final Map<String, Journal> OPEN = new ConcurrentHashMap<>();

@@ -49,7 +49,7 @@ final class RowKeys {
     private RowKeys() {}
 
     static byte[] applyState(PartitionId partition) {
-        byte[] name = partition.toString().getBytes(StandardCharsets.UTF_8);
+        byte[] name = partition.encoded().getBytes(StandardCharsets.UTF_8);
         return ByteBuffer.allocate(APPLY_STATES.from.length + name.length)
                 .put(APPLY_STATES.from)
                 .put(name)

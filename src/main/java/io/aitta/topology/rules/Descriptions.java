@@ -83,7 +83,7 @@ final class Descriptions {
     }
 
     static String of(PartitionId partition) {
-        return partition.table() + "/" + partition.partition();
+        return partition.label();
     }
 
     static String count(int count, String thing) {

@@ -176,7 +176,7 @@ class CheckServiceTest {
                 .setPercent(80);
         nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
                 .setIdleCore(true)
-                .putPrimaries(partition.id().toString(), usage.build()));
+                .putPrimaries(partition.id().encoded(), usage.build()));
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its writes in slot 7")
                 .doesNotContain("secret");
@@ -194,7 +194,7 @@ class CheckServiceTest {
         nodes.report(
                 new NodeId("n002"),
                 report -> report.putIndexes(
-                        new PartitionId("users", 1, 0).toString(),
+                        new PartitionId("users", 1, 0).encoded(),
                         IndexesReport.newBuilder().setIndexes(1).setReady(true).build()));
 
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
@@ -245,7 +245,7 @@ class CheckServiceTest {
                     assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
                     assertThat(finding.getMessage())
                             .startsWith("users/0 has had keys locked for 7 s")
-                            .contains("start n003", "aitta partition recover users 256 --unsafe");
+                            .contains("start n003", "aitta partition recover users coordinator --unsafe");
                 });
     }
 
@@ -555,7 +555,7 @@ class CheckServiceTest {
         nodes.report(primary, report -> report.getRetentionBuilder()
                 .setBudgetBytes(20 * GIB)
                 .addCatchUpsBuilder()
-                .setPartition(new PartitionId("users", 1, 0).toString())
+                .setPartition(new PartitionId("users", 1, 0).encoded())
                 .setNode("n003")
                 .setDemand(10 << 20)
                 .setReceiveRate(32 << 20)

@@ -81,8 +81,8 @@ final class FakeNodes extends FakeHealth {
                 reports.put(node, later.remove(node));
             }
             replicas.row(node).forEach((partition, replica) -> {
-                if (query.getPartitionsList().contains(partition.toString())) {
-                    report.putReplicas(partition.toString(), replica);
+                if (query.getPartitionsList().contains(partition.encoded())) {
+                    report.putReplicas(partition.encoded(), replica);
                 }
             });
             if (!query.getLoad()) {

@@ -132,7 +132,7 @@ class ReplicaServiceTest {
 
     @Test
     void aMoveToANodeThatLacksTheSpaceIsRejected() {
-        nodes.report(N1, report -> report.getUsageBuilder().putReplicaBytes(FIRST.toString(), 90 << 20));
+        nodes.report(N1, report -> report.getUsageBuilder().putReplicaBytes(FIRST.encoded(), 90 << 20));
         nodes.report(N4, report -> report.getUsageBuilder().setBytesAboveReserve(100 << 20));
         var request = MigrateRequest.newBuilder()
                 .setTable("users")

@@ -57,6 +57,7 @@ class ApiServerTest {
                                 .setPartition(asked.getLive() ? 1 : 0))
                         .build());
             }
+            case "DescribePartition" -> CompletableFuture.completedFuture(request);
             case "DrainNode" ->
                 drained(DrainNodeRequest.newBuilder().mergeFrom(request).build());
             default -> CompletableFuture.completedFuture(CreateTableResponse.getDefaultInstance());
@@ -92,6 +93,14 @@ class ApiServerTest {
         assertThat(json.at("/partitions/0/replicas_wanted").intValue()).isZero();
         assertThat(json.at("/partitions/0/replicas")).isEmpty();
         assertThat(json.at("/partitions/0/state").textValue()).isEqualTo("PARTITION_STATE_UNSPECIFIED");
+    }
+
+    @Test
+    void aPathNamesTheCoordinatorByWordOrNumber() {
+        var byWord = json(server.get("/aitta/v1/partitions/coordinator/coordinator"));
+
+        assertThat(byWord.at("/table").textValue()).isEqualTo("coordinator");
+        assertThat(byWord).isEqualTo(json(server.get("/aitta/v1/partitions/coordinator/256")));
     }
 
     @Test

@@ -16,6 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -194,12 +195,16 @@ class CommandsTest extends SingleNodeFixture {
                 TABLE  SPLITS  PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
                 t      auto             2         1  never  strong  -          %7d  -             0
 
-                TABLE  PARTITION  SLOTS        TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
-                t              0  0-8191          1  n1       -            -         -
-                t              1  8192-16383      1  n1       -            -         -
-                t            256  coordinator     1  n1       -            -         -
+                TABLE  PARTITION    SLOTS       TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
+                t      0            0-8191         1  n1       -            -         -
+                t      1            8192-16383     1  n1       -            -         -
+                t      coordinator  -              1  n1       -            -         -
                 """
                         .formatted(epoch));
+        for (String word : List.of("coordinator", "256")) {
+            assertThat(shell.run("partition", "describe", "t", word).out()).startsWith("t/coordinator: ");
+        }
+        assertThat(shell.runLine("partition describe default coordinator").err()).contains("has no coordinator");
         assertThat(json("table", "describe", "t").at("/partitions/1/replicas/0"))
                 .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
         var listed = (ObjectNode) json("table", "list").at("/tables/2");

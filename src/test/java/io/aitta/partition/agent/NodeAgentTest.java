@@ -106,7 +106,7 @@ class NodeAgentTest {
     @Test
     void aNodeQueriesItselfWithoutTheNetwork() {
         assertThat(join(n1.agents.reports(N1, List.of(Q), LIMIT))).hasSize(1);
-        assertThat(status(N1, replicasOf(List.of(Q))).getReplicasMap()).containsOnlyKeys(Q.toString());
+        assertThat(status(N1, replicasOf(List.of(Q))).getReplicasMap()).containsOnlyKeys(Q.encoded());
     }
 
     @Test
@@ -199,7 +199,7 @@ class NodeAgentTest {
         many.add(R);
         assertThat(join(n1.agents.reports(N2, many, LIMIT))).hasSize(1);
         var report = status(N2, replicasOf(many).setUsage(true));
-        assertThat(report.getReplicasMap()).containsOnlyKeys(R.toString());
+        assertThat(report.getReplicasMap()).containsOnlyKeys(R.encoded());
         assertThat(report.hasUsage()).as("from the first response").isTrue();
         var commands = many.stream()
                 .map(partition -> (ReplicaCommand) new ReplicaCommand.Transfer(partition, N2, new Term(99), N1))
@@ -223,7 +223,7 @@ class NodeAgentTest {
         // Other tests of this class transfer primaries.
         assertThat(described.getLoad().getPrimaryTransferMillisList())
                 .hasSameSizeAs(n2.replicas.resources().counters().primaryTransfers());
-        var replica = described.getReplicasOrThrow(R.toString());
+        var replica = described.getReplicasOrThrow(R.encoded());
         assertThat(replica.getRole()).isEqualTo(Role.ROLE_PRIMARY);
         assertThat(replica.getPrimary()).isEqualTo("n2");
         assertThat(replica.getState().getFailed()).isFalse();

@@ -81,7 +81,7 @@ public final class ScanCommands {
     public static Plan scan(Request request) {
         var options = ScanOptions.read(request, 2, false);
         long cursor = ScanOptions.cursor(request, 1);
-        String scope = request.table().id(0).toString();
+        String scope = request.table().id(0).encoded();
         return new Plan.Async(() -> request.services
                 .cursors()
                 .find(scope, cursor, true)

@@ -54,7 +54,7 @@ public final class WaitCommand {
         this.reached = guaranteed;
         var table = request.table();
         partitions = IntStream.range(0, table.partitions()).mapToObj(table::id).toList();
-        query = RedisQueries.query(request, Lists.transform(partitions, id -> ByteString.copyFromUtf8(id.toString())));
+        query = RedisQueries.query(request, Lists.transform(partitions, id -> ByteString.copyFromUtf8(id.encoded())));
         targets = partitions.stream().mapToLong(id -> UNKNOWN).toArray();
     }
 

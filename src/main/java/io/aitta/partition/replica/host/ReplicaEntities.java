@@ -88,7 +88,7 @@ public final class ReplicaEntities {
     }
 
     private static String entityId(PartitionId partition, NodeId node) {
-        return node.value() + SEPARATOR + partition;
+        return node.value() + SEPARATOR + partition.encoded();
     }
 
     private static final class Extractor

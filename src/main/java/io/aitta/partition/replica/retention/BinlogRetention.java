@@ -186,6 +186,6 @@ public class BinlogRetention {
 
     private static String describe(Reader reader, Binlog binlog) {
         var id = binlog.replica().id();
-        return reader.name() + " (partition " + id.table() + "/" + id.partition() + ")";
+        return reader.name() + " (partition " + id.label() + ")";
     }
 }

@@ -125,7 +125,7 @@ final class CatchUps {
 
     static CatchUpReport reportOf(Decision decision) {
         return CatchUpReport.newBuilder()
-                .setPartition(decision.receiver().id().partition().toString())
+                .setPartition(decision.receiver().id().partition().encoded())
                 .setNode(decision.receiver().id().node().value())
                 .setWriteLimit(decision.writeLimit())
                 .setDemand(decision.demand())

@@ -8,7 +8,7 @@ import java.time.Duration;
  *
  * @param slowFsync a disk whose fsync is faster is never considered slow
  * @param removeAfter a member that is unreachable for this long is removed from the Pekko cluster
- * @param hungAfter {@code /alive} fails if a disk does not respond for this long
+ * @param hungAfter {@code /alive} fails if a disk or a replica does not respond for this long
  * @param minFreeBytes {@code /ready} fails if a disk has less free space
  * @param reserveBytes writes that add data are rejected if a disk has less free space; at least {@code minFreeBytes},
  *     or 0 to derive it from the size of the disk. See {@link #reserveFor}

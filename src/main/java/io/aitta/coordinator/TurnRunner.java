@@ -114,7 +114,10 @@ final class TurnRunner {
         long claimedBefore = claim.bytes();
         var guessed = meter(metered.batch().over(new TurnReader(rows, guesses)));
         guessed.allow(new MeteredRows.Allowance(0, maxNanos, true));
-        Trials.run(operation.operation(), guessed, entry.revision(), clock);
+        if (timeLimit.watch().tryBegin(operation.operation())) {
+ Trials.run(operation.operation(), guessed, entry.revision(), clock);
+ timeLimit.watch().end();
+ }
         claim.reduceTo(claimedBefore);
     }
 

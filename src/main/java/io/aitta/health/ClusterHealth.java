@@ -1,6 +1,7 @@
 package io.aitta.health;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.Optional;
@@ -57,6 +58,11 @@ public interface ClusterHealth {
      */
     boolean isConnected(NodeId node);
 
+    /** Whether the node's replica of one partition can vote and acknowledge. */
+    default boolean isConnected(NodeId node, PartitionId partition) {
+        return isConnected(node) && !isStuck(node, partition);
+    }
+
     /** The address of the node's actor system; empty if it is not a member. */
     Optional<String> addressOf(NodeId node);
 
@@ -79,6 +85,13 @@ public interface ClusterHealth {
         return faultOf(node)
                 .filter(fault -> fault.kind() == Fault.Kind.DISK_HUNG)
                 .isPresent();
+    }
+
+    /** Whether the node's replica of a partition makes no progress: see {@link Fault.Kind#REPLICA_STUCK}. */
+    default boolean isStuck(NodeId node, PartitionId partition) {
+        var fault = faultOf(node);
+        return fault.isPresent()
+                && fault.get().stuck().stream().map(Fault.StuckReplica::partition).anyMatch(partition::equals);
     }
 
     default boolean isStopping(NodeId node) {

@@ -56,7 +56,7 @@ public final class HealthMonitor implements ClusterHealth {
     /**
      * The state of the local disks. The functions must not block.
      *
-     * @param fault supplies the fault of a disk that does not respond; empty while all disks respond
+     * @param fault supplies the fault of a disk or a replica that does not respond; empty while all respond
      * @param fsyncMillis see {@link FsyncProbe#millis()}
      * @param slowFsync the threshold for a slow disk: a disk whose fsync is faster is never considered slow
      */
@@ -205,6 +205,13 @@ public final class HealthMonitor implements ClusterHealth {
                 .peer(node)
                 .map(peer -> peer.process() != peerProcess)
                 .orElseGet(() -> refusing.contains(node));
+    }
+
+    /** The stuck replicas of all nodes. */
+    public Set<Fault.StuckReplica> stuckReplicas() {
+        var all = new HashSet<Fault.StuckReplica>();
+        view.verdicts().values().forEach(verdict -> verdict.fault().ifPresent(fault -> all.addAll(fault.stuck())));
+        return all;
     }
 
     /** The next heartbeat for a node. */

@@ -9,6 +9,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.RequestWatch;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.lua.Limits;
@@ -83,6 +84,10 @@ final class OperationRunner {
     }
 
     private Execution attempt(Operation operation) {
+        var watch = keys.rows().watch();
+        if (!watch.tryBegin(operation)) {
+            return failed(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED);
+        }
         try {
             var outcome = outcomeOf(operation);
             return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Ran(outcome);
@@ -103,6 +108,8 @@ final class OperationRunner {
         } catch (RuntimeException bug) {
             bugs.add(bug);
             return failed(ErrorReason.INTERNAL, "the operation failed and had no effect: " + bug);
+        } finally {
+            watch.end();
         }
     }
 

@@ -818,7 +818,8 @@ final class Node implements AutoCloseable {
                 journal.busyNanos(),
                 disk.trouble(),
                 disk.busyNanos(),
-                disk.needsReopening());
+                disk.needsReopening(),
+                replicas.resources().stalls().stuck().reportedNanos());
     }
 
     /** The ports that the node has opened. */

@@ -30,6 +30,7 @@ final class NodeProbes {
      * @param journalTrouble why the journal fails writes
      * @param diskTrouble why the store's disk fails or has too little free space; empty if all is well
      * @param storeNeedsReopening whether the store has failed and cannot recover without being opened again
+     * @param stuckNanos for how long a replica has been reported as stuck; 0 if none is
      */
     record State(
             boolean isStopping,
@@ -44,7 +45,8 @@ final class NodeProbes {
             long journalBusyNanos,
             Optional<String> diskTrouble,
             long diskBusyNanos,
-            boolean storeNeedsReopening) {}
+            boolean storeNeedsReopening,
+            long stuckNanos) {}
 
     /** How long a new replica of a ready node may take to start. Otherwise each split would make all its nodes unready. */
     private static final long START_GRACE_NANOS = Duration.ofSeconds(5).toNanos();
@@ -165,7 +167,14 @@ final class NodeProbes {
             return Optional.of(now.diskTrouble().orElse("the store has failed") + "; restart the node");
         }
         return hangProblem("the journal", now.journalBusyNanos(), settings.hungAfter())
-                .or(() -> hangProblem("the store's disk", now.diskBusyNanos(), settings.hungAfter()));
+                .or(() -> hangProblem("the store's disk", now.diskBusyNanos(), settings.hungAfter()))
+                .or(() -> stuckProblem(Duration.ofNanos(now.stuckNanos())));
+    }
+
+    private Optional<String> stuckProblem(Duration stuck) {
+        return stuck.compareTo(settings.hungAfter()) <= 0
+                ? Optional.empty()
+                : Optional.of("a replica has been stuck for " + stuck.toMillis() + " ms; restart the node");
     }
 
     private static Optional<String> hangProblem(String who, long nanos, Duration limit) {

@@ -55,6 +55,14 @@ class NodeProbesTest {
     }
 
     @Test
+    void aNodeWhoseReplicaStaysStuckIsNotAlive() {
+        source.stuckNanos = Duration.ofSeconds(60).toNanos();
+        assertThat(health.livenessProblem()).isEmpty();
+        source.stuckNanos = Duration.ofSeconds(61).toNanos();
+        assertThat(health.livenessProblem()).contains("a replica has been stuck for 61000 ms; restart the node");
+    }
+
+    @Test
     void aNodeThatHasNotJoinedHasNotStarted() {
         source.joined = false;
         assertThat(health.startupProblem()).contains("the node has not joined the cluster: it looks for others");
@@ -175,6 +183,7 @@ class NodeProbesTest {
         Optional<String> disk = Optional.empty();
         long journalNanos;
         long diskNanos;
+        long stuckNanos;
 
         @Override
         public NodeProbes.State get() {
@@ -191,7 +200,8 @@ class NodeProbesTest {
                     journalNanos,
                     disk,
                     diskNanos,
-                    reopening);
+                    reopening,
+                    stuckNanos);
         }
     }
 }

@@ -238,6 +238,10 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         return from;
     }
 
+    public RequestWatch watch() {
+        return timeLimit.watch();
+    }
+
     RuntimeException timeLimitExceeded() {
         return timeLimit.exceeded(earnedNanos, diskNanos);
     }
@@ -382,6 +386,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     long earnScriptTime() {
         long leftBefore = nanosLeft();
         earnedNanos = Math.max(earnedNanos, timeLimit.earnedNanos(batch.size() - rowsAtSavepoint));
+        timeLimit.watch().onEarned(earnedNanos);
         return nanosLeft() - leftBefore;
     }
 

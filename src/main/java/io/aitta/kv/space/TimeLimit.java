@@ -11,8 +11,9 @@ import java.util.function.LongSupplier;
  * Earned time cannot be spent on waiting for a slow disk, because the partition would wait too.
  *
  * @param clock monotonic, in nanoseconds
+ * @param watch notices a write that does not check this limit
  */
-public record TimeLimit(long nanos, LongSupplier clock) {
+public record TimeLimit(long nanos, LongSupplier clock, RequestWatch watch) {
     /** The default of the setting, for stores outside of a node. */
     public static final long DEFAULT_NANOS = 5_000_000_000L;
 
@@ -24,6 +25,12 @@ public record TimeLimit(long nanos, LongSupplier clock) {
      * for each row: several times what a script needs to find a key and change it.
      */
     private static final int ROWS_PER_LIMIT = 5_000;
+
+    public TimeLimit(long nanos, LongSupplier clock) {
+        this(nanos, clock, RequestWatch.NONE);
+    }
+
+    
 
     /** The extra time of a script that has changed this many different rows, in nanoseconds. */
     public long earnedNanos(long rows) {

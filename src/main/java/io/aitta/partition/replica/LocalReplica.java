@@ -7,6 +7,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.Trial;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.RequestWatch;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.TransactionMetrics;
 import io.aitta.partition.replica.binlog.ChangeLog;
@@ -118,7 +119,7 @@ public final class LocalReplica implements SnapshotSource {
         this.id = id;
         this.actor = actor;
         this.store = store;
-        this.progress = new ReplicaProgress(store, resources.stalls(), node.changes);
+        this.progress = new ReplicaProgress(id, store, resources.stalls(), node.changes);
         this.reads = new ReadGate(self, id, store, progress, resources);
         this.cachedEntries = resources.logCache().newTail();
         this.electionTicket = resources.elections().newTicket(id);
@@ -206,9 +207,18 @@ public final class LocalReplica implements SnapshotSource {
 
     // ---- the status ---------------------------------------------------------------------------------------------
 
-    /** The state after the last step; empty while the binlog is being replayed, or after it failed. */
+    /** The state after the last step; empty while the binlog is being replayed, after it failed, or while the replica is stuck. */
     public Optional<Status> status() {
-        return Optional.ofNullable(progress.raft());
+        return Optional.ofNullable(currentStatus());
+    }
+
+    private @Nullable Status currentStatus() {
+        return isStuck() ? null : progress.raft();
+    }
+
+    /** Whether the thread of one of the replica's actors makes no progress. */
+    boolean isStuck() {
+        return resources.stalls().stuck().contains(id);
     }
 
     /** Whether the binlog is being replayed for the first time. False once that replay has succeeded or failed. */
@@ -218,14 +228,14 @@ public final class LocalReplica implements SnapshotSource {
 
     /** The primary that this replica knows; empty while it knows none. */
     public Optional<NodeId> primary() {
-        var now = progress.raft();
+        var now = currentStatus();
         return now == null ? Optional.empty() : now.primary();
     }
 
     /** Whether this replica is the primary of its partition. */
     @Override
     public boolean isPrimary() {
-        var now = progress.raft();
+        var now = currentStatus();
         return now != null && now.role() == Status.Role.PRIMARY;
     }
 
@@ -349,6 +359,10 @@ public final class LocalReplica implements SnapshotSource {
     /** The current time in Unix milliseconds, by the clock that decides whether a key has expired. */
     public long nowMillis() {
         return resources.clock().millis();
+    }
+
+    RequestWatch requestWatch() {
+        return resources.stalls().stuck().requestsOf(id);
     }
 
     /** {@link #nowMillis} in microseconds. */

@@ -130,14 +130,17 @@ public final class LocalReplicas {
 
     /** Whether some partition that normally tolerates the loss of this node currently needs its vote for a majority. */
     public boolean isIndispensable(NodeId self, ClusterHealth health) {
-        return replicas.values().stream()
-                .flatMap(replica -> replica.status().stream())
+        return replicas.values().stream().anyMatch(replica -> needsVote(replica, self, health));
+    }
+
+    private static boolean needsVote(LocalReplica replica, NodeId self, ClusterHealth health) {
+        return replica.status().stream()
                 .map(Status::membership)
                 .filter(group ->
                         group.isVoter(self) && group.majority() < group.voters().size())
                 .anyMatch(group -> group.voters().stream()
                                 .filter(node ->
-                                        !node.equals(self) && health.isConnected(node) && !health.isStopping(node))
+                                        !node.equals(self) && health.isConnected(node, replica.id()) && !health.isStopping(node))
                                 .count()
                         == group.majority() - 1);
     }

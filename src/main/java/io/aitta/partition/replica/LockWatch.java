@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.NodeId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.Operation;
@@ -67,11 +66,7 @@ final class LockWatch {
         // Every replica is asked, and forwards the request to its primary. The topology may name a former primary, or a
         // node that is reachable but has lost its replica.
         node.placements()
-                .nodesFor(coordinator, this::isReachable)
+                .nodesFor(coordinator, node.reachesReplicaOf(coordinator).or(node.self()::equals))
                 .forEach(holder -> node.refs().of(coordinator, holder).tell(write));
-    }
-
-    private boolean isReachable(NodeId holder) {
-        return holder.equals(node.self()) || node.reaches(holder);
     }
 }

@@ -40,7 +40,7 @@ final class ProposerContext {
         this.node = node;
         this.log = log;
         this.timers = timers;
-        timeLimit = new TimeLimit(node.limits().executionTime().toNanos(), local::nowNanos);
+        timeLimit = new TimeLimit(node.limits().executionTime().toNanos(), local::nowNanos, local.requestWatch());
         coldWrites = new ColdWrites(local, timeLimit);
     }
 

@@ -51,6 +51,8 @@ public final class RaftTransport {
             PeerConnections connections) {
         var transport = new RaftTransport(health.self(), replicas, health::nodes, connections::send);
         health.onNodeChanged(node -> {
+            // Before the replicas hear of the change, and one of them takes over from a stuck primary.
+            replicas.resources().stalls().stuck().quarantine(health.stuckReplicas());
             replicas.clock().retain(health.nodes());
             replicas.resources().roundTrips().retain(health.nodes());
             if (!node.equals(health.self())) {
@@ -82,11 +84,11 @@ public final class RaftTransport {
 
     /**
      * Sends a message of a local replica to the replica on another node, at the end of the caller's round. While this
-     * node's disk hangs, the message is dropped: it would renew a primary's lease, and keep the others from electing a
+     * node's disk hangs or the replica is stuck, the message is dropped: it would renew a primary's lease, and keep the others from electing a
      * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (replicas.resources().isStalled() || replicas.isSuspended() || replicas.isFenced()) {
+        if (replicas.resources().isStalled(partition) || replicas.isSuspended() || replicas.isFenced()) {
             return;
         }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
@@ -131,7 +133,7 @@ public final class RaftTransport {
         Round.run(() -> {
             for (var envelope : batch.envelopes()) {
                 var replica = replicas.get(envelope.partition());
-                if (replica != null) {
+                if (replica != null && !replica.isStuck()) {
                     replica.receive(batch.from(), envelope.message());
                 }
             }

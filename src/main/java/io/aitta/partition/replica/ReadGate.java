@@ -4,9 +4,11 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Queries;
+import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.RequestWatch;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
@@ -71,6 +73,7 @@ public final class ReadGate {
     private final ReplicaProgress progress;
     private final NodeResources resources;
     private final NodeClock clock;
+    private final RequestWatch watch;
     private final LongAdder readsServed;
     private final StalenessTracker staleness = new StalenessTracker();
     private final Semaphore commands = new Semaphore(MAX_CONCURRENT_COMMANDS);
@@ -83,6 +86,7 @@ public final class ReadGate {
         this.progress = progress;
         this.resources = resources;
         this.clock = resources.clock();
+        this.watch = resources.stalls().stuck().requestsOf(id);
         this.readsServed = resources.counters().readsServed();
     }
 
@@ -364,7 +368,24 @@ public final class ReadGate {
         return now != null && now.membership().contains(self);
     }
 
+    /** A replica's thread runs Redis commands one at a time, so the watch can tell which command does not end. */
     private Reading readApplied(List<GetOperation> gets, ReadLevel level, Permission permission) {
+        if (gets.size() != 1 || !gets.get(0).hasRedis()) {
+            return readFromStore(gets, level, permission);
+        }
+        if (!watch.tryBegin(gets.get(0).getRedis())) {
+            var rejected = GetOutcome.newBuilder()
+                    .setRedis(Replies.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED));
+            return new Reading(List.of(rejected.build()), progress.newestIndex(), permission.isLease);
+        }
+        try {
+            return readFromStore(gets, level, permission);
+        } finally {
+            watch.end();
+        }
+    }
+
+    private Reading readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission) {
         var outcomes = locks.get(gets, level, clock.millis(), permission::recheck);
         readsServed.add(outcomes.size());
         return new Reading(outcomes, progress.newestIndex(), permission.isLease);

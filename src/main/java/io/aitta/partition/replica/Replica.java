@@ -295,8 +295,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     public static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Command>> passivate, LogFactory logs) {
-        return Behaviors.setup(context ->
+        Behavior<Command> replica = Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> new Replica(context, timers, id, replicaContext, passivate, logs)));
+        return WatchedActor.of(id, replicaContext, replica);
     }
 
     private Replica(
@@ -419,7 +420,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         endedTransferNanos = 0;
         var log = getContext()
                 .spawnAnonymous(
-                        logs.create(id, replicaContext, local, inFlight),
+                        WatchedActor.of(id, replicaContext, logs.create(id, replicaContext, local, inFlight)),
                         Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER));
         getContext().watch(log);
         local.logStarted(log);

@@ -14,6 +14,7 @@ import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.rocksdb.Store;
 import java.time.Duration;
 import java.util.function.BiConsumer;
+import java.util.function.Predicate;
 
 /**
  * The node's services that its replicas use.
@@ -51,6 +52,11 @@ public record ReplicaContext(
     /** Whether {@code node} is a reachable node other than this node. */
     public boolean reaches(NodeId node) {
         return !node.equals(self) && health.isReachable(node);
+    }
+
+    /** Selects the other nodes to which requests for a partition can be sent. */
+    public Predicate<NodeId> reachesReplicaOf(PartitionId partition) {
+        return node -> reaches(node) && !health.isStuck(node, partition);
     }
 
     /**

@@ -369,7 +369,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         if (command instanceof Reachability change) {
             proposer.forgetWaitersOf(change.node());
             // Read the current health, because it may have changed again since the message was sent.
-            return replicaContext.health().isConnected(change.node())
+            return replicaContext.health().isConnected(change.node(), id)
                     ? new Input.PeerReachable(change.node())
                     : new Input.PeerUnreachable(change.node());
         }
@@ -798,7 +798,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         var needed = raft.neededAfter();
         needed.entrySet()
                 .removeIf(peer -> !checkpoint.isAfter(peer.getValue())
-                        && replicaContext.health().isConnected(peer.getKey()));
+                        && replicaContext.health().isConnected(peer.getKey(), id));
         local.publishLaggingPeers(needed);
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ReplicaStatus.Closed;
 import io.aitta.partition.replica.ReplicaStatus.Open;
 import io.aitta.partition.replica.flow.StallDetector;
@@ -27,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * </ol>
  */
 public final class ReplicaProgress {
+    private final PartitionId id;
     private final ReplicaStore store;
     private final StallDetector stalls;
     private final LongAdder changesOfNode;
@@ -43,7 +45,8 @@ public final class ReplicaProgress {
     private volatile boolean requestsWait;
 
     /** @param changesOfNode see {@link LocalReplicas#changes} */
-    ReplicaProgress(ReplicaStore store, StallDetector stalls, LongAdder changesOfNode) {
+    ReplicaProgress(PartitionId id, ReplicaStore store, StallDetector stalls, LongAdder changesOfNode) {
+        this.id = id;
         this.store = store;
         this.stalls = stalls;
         this.changesOfNode = changesOfNode;
@@ -83,10 +86,10 @@ public final class ReplicaProgress {
 
     /**
      * Whether this replica is receiving its group's committed entries. False while it is cut off, waiting for a
-     * snapshot, has no open binlog or has a hung disk. In those cases it cannot tell whether it is missing any.
+     * snapshot, has no open binlog, is stuck or has a hung disk. In those cases it cannot tell whether it is missing any.
      */
     public boolean getsNewEntries() {
-        return isInGroup(raft()) && !awaitsSnapshot && stalls.stall().isEmpty();
+        return isInGroup(raft()) && !awaitsSnapshot && stalls.stall().isEmpty() && !stalls.stuck().contains(id);
     }
 
     private static boolean isInGroup(@Nullable Status now) {

@@ -128,7 +128,7 @@ final class StatusPublisher {
 
     private void reportUnreachable(List<NodeId> peers) {
         for (var peer : peers) {
-            if (!peer.equals(replicaContext.self()) && !replicaContext.health().isConnected(peer)) {
+            if (!peer.equals(replicaContext.self()) && !replicaContext.health().isConnected(peer, local.id())) {
                 log.tell(new ReplicaLog.Reachability(peer));
             }
         }

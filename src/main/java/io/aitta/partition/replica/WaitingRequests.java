@@ -301,6 +301,8 @@ final class WaitingRequests {
         var stall = local.resources().stalls().stall();
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
+        } else if (local.isStuck()) {
+            rejectAll(ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " is stuck");
         } else if (status == null) {
             // The topology may still name this node as primary. Correcting the topology takes a write to _meta, so if
             // this is the replica of _meta, writes must still be forwarded.
@@ -327,7 +329,7 @@ final class WaitingRequests {
         } else if (!isPrimary) {
             // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
             primaryElsewhere(status)
-                    .filter(replicaContext::reaches)
+                    .filter(replicaContext.reachesReplicaOf(id))
                     .or(() -> primaryByTopology(status))
                     .ifPresent(primary -> forward(primary, ticked));
         }
@@ -358,7 +360,7 @@ final class WaitingRequests {
                 voters.stream().filter(replicaContext.health()::hasHungDisk).toList();
         var missing = voters.stream()
                 .filter(node -> !node.equals(replicaContext.self())
-                        && !replicaContext.health().isConnected(node))
+                        && !replicaContext.health().isConnected(node, id))
                 .toList();
         var rejection = Rejection.unreachable(
                 stalled,
@@ -407,7 +409,7 @@ final class WaitingRequests {
     }
 
     private Optional<NodeId> primaryByTopology() {
-        return replicaContext.placements().primaryOf(id).filter(replicaContext::reaches);
+        return replicaContext.placements().primaryOf(id).filter(replicaContext.reachesReplicaOf(id));
     }
 
     Optional<NodeId> primaryElsewhere(Status status) {
@@ -421,7 +423,7 @@ final class WaitingRequests {
     Optional<NodeId> successor() {
         return local.status().flatMap(this::primaryElsewhere).or(() -> replicaContext
                 .placements()
-                .nodesFor(id, replicaContext::reaches)
+                .nodesFor(id, replicaContext.reachesReplicaOf(id))
                 .findFirst());
     }
 }

@@ -11,6 +11,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
+import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
@@ -238,8 +239,8 @@ public final class PartitionRouter implements PartitionAccess {
         var partition = attempt.partition();
         // Another node may not have noticed yet that the primary is lost, and forward the batch to it.
         boolean mayVanish = isRepeatable
-                && replicas.get(partition) == null
-                && !placements.primaryOf(partition).map(this::isWorking).orElse(true);
+                && replicaUnlessStuck(partition) == null
+                && !placements.primaryOf(partition).map(node -> isWorking(node, partition)).orElse(true);
         long now = nowNanos();
         long left = attempt.deadlineNanos() - now;
         var write =
@@ -311,7 +312,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     private CompletionStage<GetReply> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos, boolean acceptsPart) {
-        var local = replicas.get(partition);
+        var local = replicaUnlessStuck(partition);
         boolean isCold = false;
         if (local != null && stall().filter(Stall::blocksThreads).isEmpty()) {
             try {
@@ -348,13 +349,13 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void sendToOwnReplica(PendingRequest.KeyRead read) {
-        sendRead(read, isWorking(self) ? Optional.of(self) : routeRead(read.partition, read.level));
+        sendRead(read, isWorking(self, read.partition) ? Optional.of(self) : routeRead(read.partition, read.level));
     }
 
     private CompletionStage<BulkReply> bulkRead(
             PartitionId partition, Query query, ReadLevel level, long deadlineNanos) {
         var read = new PendingRequest.BulkRead(partition, nowNanos(), deadlineNanos, query, level);
-        var local = replicas.get(partition);
+        var local = replicaUnlessStuck(partition);
         boolean isStarted = local != null
                 && deadlineNanos - read.begunNanos > 0
                 && stall().filter(Stall::blocksThreads).isEmpty()
@@ -373,7 +374,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     private Optional<NodeId> untriedHolder(PendingRequest.BulkRead read) {
         return placements
-                .nodesFor(read.partition, node -> isWorking(node) && !read.failedAt.contains(node))
+                .nodesFor(read.partition, node -> isWorking(node, read.partition) && !read.failedAt.contains(node))
                 .findFirst();
     }
 
@@ -388,6 +389,7 @@ public final class PartitionRouter implements PartitionAccess {
             // stopped, the snapshot was closed.
             nodeWithSnapshot(bulk.query)
                     .filter(node -> !node.equals(self) || replicas.get(read.partition) != null)
+                    .filter(node -> !isStuck(node, read.partition))
                     .ifPresentOrElse(
                             node -> sendRead(read, Optional.of(node)),
                             () -> read.fail(SnapshotId.expired(read.partition, bulk.query.snapshot())));
@@ -446,6 +448,10 @@ public final class PartitionRouter implements PartitionAccess {
         if (holders.isEmpty()) {
             return new Rejection(ErrorReason.PARTITION_NOT_FOUND, "there is no partition " + partition);
         }
+        if (holders.stream().allMatch(node -> isStuck(node, partition))) {
+            return new Rejection(
+                    ErrorReason.NO_QUORUM, "every replica of " + partition + " is stuck; restart the nodes " + holders);
+        }
         return Rejection.unreachable(
                 holders.stream().filter(calls.health()::hasHungDisk).toList(),
                 networkFault()
@@ -466,7 +472,7 @@ public final class PartitionRouter implements PartitionAccess {
         var local = replicas.get(partition);
         var known = local == null ? Optional.<NodeId>empty() : local.primary();
         var primary = known.isPresent() ? known : placements.primaryOf(partition);
-        if (primary.isPresent() && isWorking(primary.get())) {
+        if (primary.isPresent() && isWorking(primary.get(), partition)) {
             return primary;
         }
         if (networkFault().isPresent()) {
@@ -474,11 +480,12 @@ public final class PartitionRouter implements PartitionAccess {
             // Reject the request, so that the client tries another node.
             return Optional.empty();
         }
-        if (local != null && isWorking(self)) {
+        if (local != null && isWorking(self, partition)) {
             return Optional.of(self);
         }
         var holders = placements.holdersOf(partition);
-        return firstOther(holders).or(() -> Optional.of(self).filter(holders::contains));
+        return firstOther(holders, partition)
+                .or(() -> Optional.of(self).filter(node -> holders.contains(node) && !isStuck(node, partition)));
     }
 
     /**
@@ -488,17 +495,17 @@ public final class PartitionRouter implements PartitionAccess {
      */
     private Optional<NodeId> routeRead(PartitionId partition, ReadLevel level) {
         var local = replicas.get(partition);
-        if (local != null && local.reads().isAboutToReach(level) && isWorking(self)) {
+        if (local != null && local.reads().isAboutToReach(level) && isWorking(self, partition)) {
             return Optional.of(self);
         }
         return ReadLevel.EVENTUAL.equals(level)
-                ? firstOther(placements.nearestHoldersOf(partition, self)).or(() -> route(partition))
+                ? firstOther(placements.nearestHoldersOf(partition, self), partition).or(() -> route(partition))
                 : route(partition);
     }
 
-    private Optional<NodeId> firstOther(List<NodeId> holders) {
+    private Optional<NodeId> firstOther(List<NodeId> holders, PartitionId partition) {
         return holders.stream()
-                .filter(node -> !node.equals(self) && calls.isReachable(node))
+                .filter(node -> !node.equals(self) && isWorking(node, partition))
                 .findFirst();
     }
 
@@ -506,9 +513,18 @@ public final class PartitionRouter implements PartitionAccess {
         return replicas.clock().nanos();
     }
 
-    /** Whether the node can be reached, and its disk does not hang. */
-    private boolean isWorking(NodeId node) {
-        return node.equals(self) ? !replicas.resources().isStalled() : calls.isReachable(node);
+    /** Whether the node can be reached, its disk does not hang, and its replica is not stuck. */
+    private boolean isWorking(NodeId node, PartitionId partition) {
+        return (node.equals(self) ? !replicas.resources().isStalled() : calls.isReachable(node))
+                && !isStuck(node, partition);
+    }
+
+    private boolean isStuck(NodeId node, PartitionId partition) {
+        return calls.health().isStuck(node, partition);
+    }
+
+    private @Nullable LocalReplica replicaUnlessStuck(PartitionId partition) {
+        return replicas.resources().stalls().stuck().contains(partition) ? null : replicas.get(partition);
     }
 
     private Optional<Stall> stall() {
@@ -630,6 +646,9 @@ public final class PartitionRouter implements PartitionAccess {
             if (request.deadlineNanos + GRACE_NANOS - now <= 0 && waiting.remove(correlation, request)) {
                 request.fail(new WriteReply.Unknown(
                         "no response from partition " + request.partition + " before the deadline"));
+            } else if (isStuck(requireNonNull(request.sentTo), request.partition)
+                    && waiting.remove(correlation, request)) {
+                abandon(request, "the replica of " + request.partition + " on " + request.sentTo + " is stuck");
             }
         });
         if (!waiting.isEmpty()) {
@@ -662,13 +681,17 @@ public final class PartitionRouter implements PartitionAccess {
         // Iterate over a copy, because a read may be sent to the same node again, and would then be visited twice.
         new HashMap<>(waiting).forEach((correlation, request) -> {
             if (mayBeAt(node, request) && waiting.remove(correlation, request)) {
-                if (request instanceof PendingRequest.Read read) {
-                    sendRead(read);
-                } else {
-                    request.fail(new WriteReply.Unknown(why));
-                }
+                abandon(request, why);
             }
         });
+    }
+
+    private void abandon(PendingRequest request, String why) {
+        if (request instanceof PendingRequest.Read read) {
+            sendRead(read);
+        } else {
+            request.fail(new WriteReply.Unknown(why));
+        }
     }
 
     /**

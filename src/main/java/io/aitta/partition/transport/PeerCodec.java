@@ -24,6 +24,7 @@ import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.JournalFormatException;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -99,10 +100,15 @@ public final class PeerCodec {
                 .setFsyncMillis(heartbeat.fsyncMillis());
         heartbeat.reachable().forEach(node -> record.addReachable(node.value()));
         heartbeat.fault().ifPresent(fault -> {
-            // Release 0.2.0 does not know the kind STOPPING.
+            // Release 0.2.0 does not know the kind STOPPING, and 0.3.0 does not know REPLICA_STUCK.
             boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
-            var kind = isStopping ? Fault.Kind.REJOINING : fault.kind();
+            var kind = isStopping || !fault.stuck().isEmpty() ? Fault.Kind.REJOINING : fault.kind();
             record.setFaultKind(kind.name()).setFaultMessage(fault.message()).setIsStopping(isStopping);
+            fault.stuck().forEach(stuck -> record.addStuckBuilder()
+                    .setTable(stuck.partition().table())
+                    .setTableEpoch(stuck.partition().tableEpoch())
+                    .setPartition(stuck.partition().partition())
+                    .setRequest(stuck.request()));
         });
         return record.build().toByteArray();
     }
@@ -117,11 +123,22 @@ public final class PeerCodec {
                 record.getReachableList().stream().map(NodeId::new).collect(Collectors.toSet()),
                 record.getFaultKind().isEmpty()
                         ? Optional.empty()
-                        : Optional.of(new Fault(faultKindOf(record), record.getFaultMessage())),
+                        : Optional.of(new Fault(faultKindOf(record), record.getFaultMessage(), stuckOf(record))),
                 record.getFsyncMillis());
     }
 
+    private static List<Fault.StuckReplica> stuckOf(PeerHeartbeat record) {
+        return record.getStuckList().stream()
+                .map(stuck -> new Fault.StuckReplica(
+                        new PartitionId(stuck.getTable(), stuck.getTableEpoch(), stuck.getPartition()),
+                        stuck.getRequest()))
+                .toList();
+    }
+
     private static Fault.Kind faultKindOf(PeerHeartbeat record) {
+        if (record.getStuckCount() > 0) {
+            return Fault.Kind.REPLICA_STUCK;
+        }
         return record.getIsStopping() ? Fault.Kind.STOPPING : Fault.Kind.valueOf(record.getFaultKind());
     }
 

@@ -51,6 +51,15 @@ class PeerCodecTest {
     @Test
     void aStopIsAnnouncedAsAFaultThatThePreviousReleaseKnows() throws IOException {
         var fault = new Fault(Fault.Kind.STOPPING, "node n1 is stopping");
+        assertAnnouncedAsRejoining(fault);
+    }
+
+    @Test
+    void aStuckReplicaIsAnnouncedAsAFaultThatThePreviousReleaseKnows() throws IOException {
+        assertAnnouncedAsRejoining(Fault.ofStuck(N1, List.of(new Fault.StuckReplica(new PartitionId("t", 3, 1), -7))));
+    }
+
+    private static void assertAnnouncedAsRejoining(Fault fault) throws IOException {
         var said = new Heartbeat(true, true, false, Set.of(N1), Optional.of(fault), 1);
         byte[] bytes = PeerCodec.encode(said);
         assertThat(PeerCodec.decodeHeartbeat(bytes)).isEqualTo(said);

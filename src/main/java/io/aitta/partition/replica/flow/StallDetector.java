@@ -20,7 +20,8 @@ import org.apache.pekko.actor.typed.ActorSystem;
  *
  * <p>A stall is one group of writes to the journal that takes too long, or a call to the store whose thread has used next
  * to no CPU time for too long. So a slow script or command is no stall, and its partition keeps its primary. The time
- * that work waits behind other work does not count.
+ * that work waits behind other work does not count. A thread that computes for ever, or waits elsewhere, is left
+ * to {@link StuckReplicas}.
  *
  * <p>Thread-safe.
  */
@@ -69,6 +70,7 @@ public final class StallDetector {
     /** The replica threads that are currently in a store call. */
     private final Map<Thread, Call> inStore = new ConcurrentHashMap<>();
 
+    private final StuckReplicas stuck = new StuckReplicas(TaskTime.Sample::of);
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private volatile Optional<Stall> stall = Optional.empty();
 
@@ -88,8 +90,22 @@ public final class StallDetector {
                 .scheduleWithFixedDelay(
                         interval,
                         interval,
-                        () -> publish(find(self, journalBusyNanos.getAsLong(), limit)),
+                        () -> {
+                            publish(find(self, journalBusyNanos.getAsLong(), limit));
+                            checkReplicas(self, interval);
+                        },
                         system.executionContext());
+    }
+
+    /** Looks for stuck replicas. Each call counts as {@code interval}, however much time has passed. */
+    public void checkReplicas(NodeId self, Duration interval) {
+        if (stuck.check(self, interval)) {
+            listeners.forEach(Runnable::run);
+        }
+    }
+
+    public StuckReplicas stuck() {
+        return stuck;
     }
 
     /** The current stall; empty if the disks respond. */
@@ -97,11 +113,13 @@ public final class StallDetector {
         return stall;
     }
 
+    /** A hung disk comes first: it explains a stuck replica, whose request is then not to blame. */
     public Optional<Fault> fault() {
-        return stall.map(present -> new Fault(Fault.Kind.DISK_HUNG, present.reason()));
+        return stall.map(present -> new Fault(Fault.Kind.DISK_HUNG, present.reason()))
+                .or(stuck::fault);
     }
 
-    /** @param listener called when a stall has started or ended; must not block */
+    /** @param listener called when the {@link #fault} may have changed; must not block */
     public void onChange(Runnable listener) {
         listeners.add(listener);
     }
@@ -113,6 +131,7 @@ public final class StallDetector {
             return call.get();
         } finally {
             inStore.remove(Thread.currentThread());
+            stuck.onProgress();
         }
     }
 

@@ -122,10 +122,10 @@ public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
      */
     private Optional<NodeId> target() {
         return isExpectedHere()
-                ? replicaContext.placements().primaryOf(id).filter(replicaContext::reaches)
+                ? replicaContext.placements().primaryOf(id).filter(replicaContext.reachesReplicaOf(id))
                 : replicaContext
                         .placements()
-                        .nodesFor(id, replicaContext::reaches)
+                        .nodesFor(id, replicaContext.reachesReplicaOf(id))
                         .findFirst();
     }
 

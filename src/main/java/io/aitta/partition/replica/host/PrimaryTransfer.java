@@ -72,7 +72,7 @@ public final class PrimaryTransfer {
                         .toList())
                 .orElse(List.of());
         return status.membership().voters().stream()
-                .filter(node -> !node.equals(primary) && health.isConnected(node) && !health.isStopping(node))
+                .filter(node -> !node.equals(primary) && health.isConnected(node, id) && !health.isStopping(node))
                 .sorted(Comparator.comparing((NodeId node) -> !health.isHealthy(node))
                         .thenComparing(node -> topology.node(node)
                                 .filter(known -> known.draining())

@@ -2,6 +2,7 @@ package io.aitta.partition.replica.resources;
 
 import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
+import io.aitta.common.PartitionId;
 import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.binlog.LogCache;
@@ -109,6 +110,11 @@ public final class NodeResources {
     /** Whether a disk of this node hangs. */
     public boolean isStalled() {
         return stalls.stall().isPresent();
+    }
+
+    /** Whether a disk hangs, or this node's replica of the partition is stuck. */
+    public boolean isStalled(PartitionId partition) {
+        return isStalled() || stalls.stuck().contains(partition);
     }
 
     /** Slows down writes while the store has a backlog. */

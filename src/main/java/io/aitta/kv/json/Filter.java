@@ -82,7 +82,7 @@ interface Filter {
         if (pattern instanceof Constant constant && constant.value().type() == Type.STRING) {
             // Only checks the expression. A path does not keep the program, which may be thousands of times its size.
             String source = constant.value().asString();
-            Regex.compile(source);
+            Regex.check(source);
             return (current, root) ->
                     subject.anyValue(current, root, root.budget().regex(source)::isFoundIn);
         }

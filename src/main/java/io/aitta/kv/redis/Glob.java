@@ -1,9 +1,11 @@
 package io.aitta.kv.redis;
 
+import com.google.protobuf.ByteString;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +19,9 @@ public final class Glob {
     public static final int MAX_BYTES = 4096;
 
     private static final int STEPS_PER_CHECK = 4 * MAX_BYTES;
+
+    /** See {@link #limitedMatcher}. That is 134 million comparisons, or a few seconds on a slow machine. */
+    private static final int MAX_CHECKS = 8_192;
 
     public static final Glob ALL = new Glob(new byte[] {'*'});
 
@@ -101,6 +106,21 @@ public final class Glob {
     /** Returns whether the text matches, in O(pattern length * text length) time at worst. */
     public boolean matches(byte[] text) {
         return matches(text, () -> {});
+    }
+
+    /**
+     * A matcher for one command that runs at a port, where no time limit applies. It throws a {@link RedisException} when
+     * it has worked too much. Texts that take less than {@value #STEPS_PER_CHECK} comparisons do not count, so a command
+     * may match any number of ordinary names. Not thread-safe.
+     */
+    public Predicate<ByteString> limitedMatcher() {
+        int[] checks = {0};
+        Runnable count = () -> {
+            if (++checks[0] > MAX_CHECKS) {
+                throw RedisException.limit("the pattern takes too long to match; use fewer characters after each *");
+            }
+        };
+        return text -> isAll() || matches(text.toByteArray(), count);
     }
 
     /** @param checkTime called after every {@value #STEPS_PER_CHECK} comparisons; may throw */

@@ -68,7 +68,7 @@ public record KeyScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnabl
                 examined[0]++;
                 String type = ValueTypes.name(ValueTypes.of(value));
                 if (isAccessible.test(key)
-                        && options.matches(key)
+                        && options.pattern().orElse(Glob.ALL).matches(key.toByteArray(), checkLimits)
                         && options.type().orElse(type).equalsIgnoreCase(type)) {
                     found.add(key);
                     bytes[0] += key.size() + Replies.ELEMENT_BYTES;

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * The options of SCAN, HSCAN, SSCAN and ZSCAN.
@@ -49,8 +50,9 @@ public record ScanOptions(Optional<Glob> pattern, long count, Optional<String> t
         return count == 0 ? otherwise : count;
     }
 
-    public boolean matches(ByteString name) {
-        return pattern.isEmpty() || pattern.get().matches(name.toByteArray());
+    /** See {@link Glob#limitedMatcher}. */
+    public Predicate<ByteString> limitedMatcher() {
+        return pattern.orElse(Glob.ALL).limitedMatcher();
     }
 
     public static long cursor(Arguments request, int position) {

@@ -1,11 +1,14 @@
 package io.aitta.kv.redis;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import io.aitta.CpuTime;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -44,6 +47,16 @@ class GlobTest {
     @CsvSource({"session:*, session:", "a\\*b?c, a*b", "x[ab], x", "whole, whole", "*, ''"})
     void thePrefixOfAPatternIsCommonToAllItsMatches(String pattern, String prefix) {
         assertThat(new Glob(bytes(pattern)).prefix()).isEqualTo(bytes(prefix));
+    }
+
+    @Test
+    void aCommandAtAPortHasALimitForAllItsNamesTogether() {
+        var name = ByteString.copyFromUtf8("a".repeat(20_000));
+        var names = Collections.nCopies(10, name);
+        var costly = new Glob(("*" + "a".repeat(1_500) + "b").getBytes(UTF_8)).limitedMatcher();
+        assertThat(costly.test(name)).isFalse();
+        assertThatThrownBy(() -> names.forEach(costly::test)).hasMessageContaining("takes too long to match");
+        assertThat(names).noneMatch(new Glob("*aab".getBytes(UTF_8)).limitedMatcher());
     }
 
     @Test

@@ -63,8 +63,9 @@ public final class HashScans {
                 next = request.services.cursors().keep(scope, from, from.movedTo(0, lastName));
             }
             var found = new ArrayList<ByteString>();
+            var matcher = options.limitedMatcher();
             for (var field : fields) {
-                if (options.matches(field.get(0))) {
+                if (matcher.test(field.get(0))) {
                     found.addAll(field);
                 }
             }

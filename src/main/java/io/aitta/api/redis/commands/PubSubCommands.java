@@ -8,8 +8,10 @@ import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.push.KeyspaceEvents;
 import io.aitta.api.redis.push.Subscription.Kind;
+import io.aitta.common.Exceptions;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Publications;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.Publication;
@@ -129,11 +131,16 @@ public final class PubSubCommands {
         }
         var pattern = request.size() == 3 ? new Glob(request.raw(2)) : Glob.ALL;
         return RedisQueries.plan(
-                request,
-                PubSubCommands::respond,
-                responses -> Reply.lazy(() -> Reply.bulks(distinctNames(responses)
-                        .filter(name -> pattern.matches(name.toByteArray()))
-                        .toList())));
+                request, PubSubCommands::respond, responses -> Reply.lazy(() -> matchingNames(responses, pattern)));
+    }
+
+    /** Runs while the reply is written, where an exception would close the connection. */
+    private static Reply matchingNames(List<RedisReply> responses, Glob pattern) {
+        try {
+            return Reply.bulks(distinctNames(responses).filter(pattern.limitedMatcher()).toList());
+        } catch (RedisException tooSlow) {
+            return Reply.error(Exceptions.messageOf(tooSlow));
+        }
     }
 
     private static Stream<ByteString> distinctNames(List<RedisReply> responses) {

@@ -91,6 +91,7 @@ public final class ScanCommands {
     private static CompletionStage<Reply> scan(Request request, ScanOptions options, String scope, Position from) {
         var walk = candidates(request, options.pattern().orElse(Glob.ALL), from);
         var left = new AtomicInteger((int) Math.min(MAX_ROWS, options.count(DEFAULT_PAGE)));
+        var matcher = options.limitedMatcher();
         var pages = new AtomicInteger();
         var found = new ArrayList<ByteString>();
         return repeatWhile(
@@ -98,7 +99,7 @@ public final class ScanCommands {
                         () -> read(request, walk, left.get()).thenAccept(rows -> {
                             left.addAndGet(-rows.size());
                             rows.stream()
-                                    .filter(row -> isWanted(row, options))
+                                    .filter(row -> matcher.test(row.key()) && hasWantedType(row, options))
                                     .forEach(row -> collect(request, row.key(), found));
                         }))
                 .thenApply(done -> {
@@ -112,9 +113,8 @@ public final class ScanCommands {
                 });
     }
 
-    private static boolean isWanted(Row row, ScanOptions options) {
-        return options.matches(row.key())
-                && options.type()
+    private static boolean hasWantedType(Row row, ScanOptions options) {
+        return options.type()
                         .map(type -> type.equalsIgnoreCase(
                                 ValueTypes.name(row.value().type())))
                         .orElse(true);
@@ -163,9 +163,10 @@ public final class ScanCommands {
     private static Plan keysInSnapshots(Request request, Glob pattern, KeySpan span) {
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
+        var matcher = pattern.limitedMatcher();
         Consumer<List<Row>> visitor = rows -> {
             for (Row row : rows) {
-                if (pattern.isAll() || pattern.matches(row.key().toByteArray())) {
+                if (matcher.test(row.key())) {
                     collect(request, row.key(), found);
                     bytes.addAndGet(row.key().size());
                 }

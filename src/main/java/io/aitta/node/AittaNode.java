@@ -105,6 +105,9 @@ public final class AittaNode implements AutoCloseable {
             if (end instanceof Lifecycle.End.Rejected rejected) {
                 throw new IllegalStateException(rejected.message());
             }
+            if (end instanceof Lifecycle.End.Stuck stuck) {
+                throw new IllegalStateException(stuck.message());
+            }
             if (isStopRequested || end instanceof Lifecycle.End.Stopped) {
                 return;
             }

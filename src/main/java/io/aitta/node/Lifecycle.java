@@ -1,14 +1,18 @@
 package io.aitta.node;
 
+import io.aitta.health.Fault;
 import io.aitta.partition.replica.host.CriticalActors;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -45,6 +49,9 @@ final class Lifecycle implements AutoCloseable {
 
         /** The cluster does not accept this node. */
         record Rejected(String message) implements End {}
+
+        /** The node has shut down except for a stuck replica, whose thread ends only with the process. */
+        record Stuck(String message) implements End {}
     }
 
     /** The states of a node, in order. A node never returns to an earlier state. */
@@ -59,6 +66,7 @@ final class Lifecycle implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(Lifecycle.class);
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration STUCK_POLL = Duration.ofSeconds(1);
 
     private final AtomicReference<State> state = new AtomicReference<>(new State.Running());
     private final CompletableFuture<End> end = new CompletableFuture<>();
@@ -88,6 +96,23 @@ final class Lifecycle implements AutoCloseable {
         });
         shutdown.addTask(
                 CoordinatedShutdown.PhaseBeforeClusterShutdown(), "announce the leave", stop::beforeReplicasStop);
+    }
+
+    /**
+     * An actor system never terminates while one of its actors is stuck, so a shutdown must not wait for that. The fault
+     * is polled, because it may be found only during the shutdown.
+     */
+    void endDespiteStuckReplica(Supplier<Optional<Fault>> fault) {
+        var actors = Objects.requireNonNull(system);
+        Runnable check = () -> fault.get()
+                .filter(found -> found.kind() == Fault.Kind.REPLICA_STUCK)
+                .ifPresent(found -> end.complete(new End.Stuck("the node has stopped without closing its files, because "
+                        + found.message() + ". No data is lost: start the node in a new process")));
+        CoordinatedShutdown.get(actors)
+                .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "look for stuck replicas", () -> {
+                    actors.scheduler().scheduleWithFixedDelay(STUCK_POLL, STUCK_POLL, check, actors.executionContext());
+                    return CompletableFuture.completedFuture(Done.getInstance());
+                });
     }
 
     void closeOnShutdown(String server, Function<Duration, CompletionStage<Done>> close) {
@@ -127,7 +152,7 @@ final class Lifecycle implements AutoCloseable {
                 : new End.Restart("the other nodes have removed it from the cluster");
     }
 
-    /** Waits until the actor system has terminated. */
+    /** Waits until the actor system has terminated, or is known to be {@linkplain End.Stuck stuck}. */
     End awaitEnd() {
         return end.join();
     }
@@ -135,6 +160,10 @@ final class Lifecycle implements AutoCloseable {
     /** Stops the actor system and closes all resources. */
     @Override
     public void close() {
+        if (end.isDone() && end.join() instanceof End.Stuck) {
+            // Closing the store would wait for the stuck thread. The next start recovers as after a crash.
+            return;
+        }
         if (system != null) {
             NodeSystem.stop(system);
         }

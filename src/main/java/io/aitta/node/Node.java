@@ -450,6 +450,7 @@ final class Node implements AutoCloseable {
                 NodeAgent.NAME);
         agents = new NodeAgentClient(self, routing.calls());
         replicas.resources().stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
+        lifecycle.endDespiteStuckReplica(replicas.resources().stalls()::fault);
         Checkpointer.start(
                 system,
                 store,

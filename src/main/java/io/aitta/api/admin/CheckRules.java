@@ -648,7 +648,7 @@ final class CheckRules {
         } else if (state.getStarting()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is starting");
         } else if (state.getFailed()) {
-            about(CHECK_KIND_REPLICA, partition, replica, "has not been recovered, or its binlog has failed");
+            about(CHECK_KIND_REPLICA, partition, replica, "has not been recovered, is stuck, or its binlog has failed");
         } else if (state.getRestored()) {
             about(
                     CHECK_KIND_REPLICA,

@@ -652,7 +652,7 @@ class CheckServiceTest {
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_REPLICA,
-                "the replica of users/0 on node n002 has not been recovered, or its binlog has failed");
+                "the replica of users/0 on node n002 has not been recovered, is stuck, or its binlog has failed");
         instead(0, "n002", null);
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,

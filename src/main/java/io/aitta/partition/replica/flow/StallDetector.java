@@ -91,8 +91,8 @@ public final class StallDetector {
                         interval,
                         interval,
                         () -> {
-                            publish(find(self, journalBusyNanos.getAsLong(), limit));
                             checkReplicas(self, interval);
+                            publish(find(self, journalBusyNanos.getAsLong(), limit));
                         },
                         system.executionContext());
     }

@@ -41,6 +41,11 @@ public final class HeapPool {
         return usedBytes >= limitBytes;
     }
 
+    /** Whether twice the limit is in use. This bounds the users that may finish some work while the pool is full. */
+    public boolean isOverdrawn() {
+        return usedBytes / 2 >= limitBytes;
+    }
+
     /** Returns a charge of 0 bytes. Its owner must set it to 0 again when it drops its data. */
     public Charge newCharge() {
         return new Charge();

@@ -6,6 +6,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_JSON;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.json.JsonBudget;
 import io.aitta.kv.json.JsonDocument;
+import io.aitta.kv.json.JsonPath;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.Expiry;
@@ -15,18 +16,11 @@ import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the values that a schema selects from a hash or a JSON document, and checks them as Redis does. */
 public final class DocumentReader {
-
-    /**
-     * The limits for the indexed values of one key, which bound the heap that indexing it takes. They are constants,
-     * so that all replicas index the same keys.
-     */
-    static final int MAX_BYTES = 4 << 20;
-
-    static final int MAX_VALUES = 100_000;
 
     /** The latitude up to which Redis accepts points. */
     private static final double MAX_LATITUDE = 85.05112878;
@@ -54,34 +48,46 @@ public final class DocumentReader {
         json = schema.isJson() ? new JsonFields(schema) : null;
     }
 
-    /** @param nowMillis hash fields that have expired at this time are left out, even if {@code keys} still shows them */
-    public Source read(KeySpace keys, ByteString key, long nowMillis) {
+    /** An estimate of the heap that a reader for this schema keeps: its parsed paths. */
+    public static long heapBytes(Schema schema) {
+        long characters = schema.fields().stream()
+                .mapToLong(field -> field.identifier().length())
+                .sum();
+        return schema.isJson() ? JsonPath.BYTES_PER_CHARACTER * characters : 0;
+    }
+
+    /**
+     * @param nowMillis hash fields that have expired at this time are left out, even if {@code keys} still shows them
+     * @param heap is called with the further bytes that reading and indexing the key are about to take. It may wait or
+     *     throw
+     */
+    public Source read(KeySpace keys, ByteString key, long nowMillis, LongConsumer heap) {
         var header = keys.get(key).orElse(null);
         if (header == null || ValueTypes.of(header) != (json != null ? VALUE_TYPE_JSON : VALUE_TYPE_HASH)) {
             return Source.Absent.INSTANCE;
         }
         try {
             var rows = Elements.of(keys, key, header);
-            return withinLimits(
-                    json != null
-                            ? json.read(new JsonDocument(rows, JsonBudget.unlimited()).text())
-                            : readHash(new HashValue(rows), nowMillis));
+            var budget = new DocumentBudget(schema, heap);
+            return json != null
+                    ? json.read(new JsonDocument(rows, new JsonBudget(() -> {}, heap)).text(), budget)
+                    : readHash(new HashValue(rows), nowMillis, budget);
         } catch (Unfit unfit) {
             return new Source.Invalid(unfit.reason);
         }
     }
 
-    private Source.Values readHash(HashValue hash, long nowMillis) {
+    private Source.Values readHash(HashValue hash, long nowMillis, DocumentBudget budget) {
         var fields = new ArrayList<Source.Field>();
         long staleMillis = Long.MAX_VALUE;
-        long bytes = 0;
         for (var field : schema.fields()) {
             var name = ByteString.copyFromUtf8(field.identifier());
             var value = hash.get(name).orElse(null);
             long expiresAt = value == null ? 0 : hash.expiresAt(name);
             if (value != null && !Expiry.hasPassed(expiresAt, nowMillis)) {
-                bytes += value.size();
-                requireSize(field, bytes);
+                budget.begin(field);
+                budget.addText(value);
+                budget.addValue();
                 fields.add(ofHashField(field, value));
                 staleMillis = expiresAt == 0 ? staleMillis : Math.min(staleMillis, expiresAt);
             }
@@ -137,34 +143,5 @@ public final class DocumentReader {
 
     private static String excerpt(ByteString text) {
         return text.substring(0, Math.min(text.size(), 128)).toStringUtf8();
-    }
-
-    static void requireSize(SchemaField field, long bytes) {
-        if (bytes > MAX_BYTES) {
-            throw new Unfit(field, "The indexed values of the key have more than " + (MAX_BYTES >> 20) + " MiB");
-        }
-    }
-
-    private static Source.Values withinLimits(Source.Values source) {
-        long values = 0;
-        for (var field : source.fields()) {
-            var definition = field.definition();
-            values += definition.type() == SchemaField.Type.VECTOR ? 1 : field.numbers().length;
-            for (var text : field.texts()) {
-                values += 1 + (definition.type() == SchemaField.Type.TAG ? count(text, definition.separator()) : 0);
-            }
-            if (values > MAX_VALUES) {
-                throw new Unfit(definition, "The key has more than " + MAX_VALUES + " indexed values");
-            }
-        }
-        return source;
-    }
-
-    private static int count(ByteString text, char separator) {
-        int count = 0;
-        for (int i = 0; separator != SchemaField.NO_SEPARATOR && i < text.size(); i++) {
-            count += text.byteAt(i) == separator ? 1 : 0;
-        }
-        return count;
     }
 }

@@ -219,7 +219,7 @@ public final class IndexCommands {
                 keys.forEachKey(bucket, KeySpan.ofPrefix(prefix), (key, value) -> covered.add(call.hold(key)));
             }
             for (var key : covered) {
-                if (reader.read(keys, key, keys.nowMillis()) instanceof Source.Values) {
+                if (reader.read(keys, key, keys.nowMillis(), bytes -> {}) instanceof Source.Values) {
                     keys.delete(key);
                 }
             }

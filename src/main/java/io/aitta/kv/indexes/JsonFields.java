@@ -2,7 +2,6 @@ package io.aitta.kv.indexes;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.indexes.DocumentReader.Unfit;
-import io.aitta.kv.json.JsonBudget;
 import io.aitta.kv.json.JsonException;
 import io.aitta.kv.json.JsonPath;
 import io.aitta.kv.json.JsonValue;
@@ -17,35 +16,6 @@ import java.util.List;
  * stands for its elements. A null counts as missing. Any other value of the wrong type makes the document invalid.
  */
 final class JsonFields {
-
-    /** Limits the work for one document. It counts steps and not time, so that all replicas index the same keys. */
-    private static final class Work {
-        private static final long MAX_HEAP_BYTES = 48 << 20;
-
-        /** Each check stands for about a thousand steps, so this takes about a second. */
-        private static final int MAX_CHECKS = 50_000;
-
-        SchemaField field;
-        private long heapBytes;
-        private int checks;
-
-        Work(SchemaField first) {
-            field = first;
-        }
-
-        JsonBudget budget() {
-            return new JsonBudget(() -> require(++checks <= MAX_CHECKS), bytes -> {
-                heapBytes += bytes;
-                require(heapBytes <= MAX_HEAP_BYTES);
-            });
-        }
-
-        private void require(boolean isWithinLimit) {
-            if (!isWithinLimit) {
-                throw new Unfit(field, "The document is too large for the paths of the index");
-            }
-        }
-    }
 
     private final List<SchemaField> fields;
     private final List<JsonPath> paths;
@@ -79,23 +49,19 @@ final class JsonFields {
     }
 
     /** @param text the canonical text of the document */
-    Source.Values read(ByteString text) {
-        var work = new Work(fields.get(0));
-        var root = JsonValue.ofCanonical(text, work.budget());
+    Source.Values read(ByteString text, DocumentBudget budget) {
+        var root = JsonValue.ofCanonical(text, budget.forPaths());
         var found = new ArrayList<Source.Field>();
-        long bytes = 0;
         for (var field : fields) {
-            work.field = field;
+            budget.begin(field);
             var selected = select(field, root);
             if (selected.stream().allMatch(value -> value.type() == Type.NULL)) {
                 continue;
             }
-            var values = field.type() == SchemaField.Type.VECTOR
-                    ? vector(field, selected.get(0))
-                    : scalars(field, flattened(selected));
-            bytes += values.texts().stream().mapToLong(ByteString::size).sum();
-            DocumentReader.requireSize(field, bytes);
-            found.add(values);
+            found.add(
+                    field.type() == SchemaField.Type.VECTOR
+                            ? vector(field, selected.get(0), budget)
+                            : scalars(field, flattened(selected, budget), budget));
         }
         return new Source.Values(found, Long.MAX_VALUE);
     }
@@ -108,28 +74,30 @@ final class JsonFields {
         }
     }
 
-    private static List<JsonValue> flattened(List<JsonValue> selected) {
+    private static List<JsonValue> flattened(List<JsonValue> selected, DocumentBudget budget) {
         var values = new ArrayList<JsonValue>();
         for (var value : selected) {
-            values.addAll(value.type() == Type.ARRAY ? value.elements() : List.of(value));
+            for (var element : value.type() == Type.ARRAY ? value.elements() : List.of(value)) {
+                if (element.type() == Type.NULL) {
+                    budget.addNull();
+                } else {
+                    budget.addValue();
+                    values.add(element);
+                }
+            }
         }
-        values.removeIf(value -> value.type() == Type.NULL);
         return values;
     }
 
-    private static Source.Field scalars(SchemaField field, List<JsonValue> values) {
-        if (values.size() > DocumentReader.MAX_VALUES) {
-            throw new Unfit(field, "The key has more than " + DocumentReader.MAX_VALUES + " indexed values");
-        }
+    private static Source.Field scalars(SchemaField field, List<JsonValue> values, DocumentBudget budget) {
         var texts = new ArrayList<ByteString>();
-        long bytes = 0;
         for (var value : values) {
             if (!fits(field.type(), value)) {
                 throw new Unfit(field, "Invalid JSON type: " + value.type() + " cannot be indexed as " + field.type());
             } else if (!value.isNumeric()) {
-                texts.add(ByteString.copyFromUtf8(value.asString()));
-                bytes += texts.get(texts.size() - 1).size();
-                DocumentReader.requireSize(field, bytes);
+                var text = ByteString.copyFromUtf8(value.asString());
+                budget.addText(text);
+                texts.add(text);
             }
         }
         return switch (field.type()) {
@@ -153,7 +121,8 @@ final class JsonFields {
         };
     }
 
-    private static Source.Field vector(SchemaField field, JsonValue array) {
+    private static Source.Field vector(SchemaField field, JsonValue array, DocumentBudget budget) {
+        budget.addValue();
         var elements = array.elements();
         int dimensions = field.vector().dimensions();
         if (elements.size() != dimensions || !elements.stream().allMatch(JsonValue::isNumeric)) {

@@ -36,9 +36,9 @@ public final class Index<D extends Documents> {
     private final LongSupplier clock;
 
     /** Invariant: in the order of {@link Pending#since}. */
-    private final Map<ByteString, Pending> pending = new LinkedHashMap<>();
+    private Map<ByteString, Pending> pending = new LinkedHashMap<>();
 
-    private final ArrayDeque<Deletion> deletions = new ArrayDeque<>(1);
+    private ArrayDeque<Deletion> deletions = new ArrayDeque<>(1);
     private long pendingBytes;
 
     private Phase phase = Phase.UNVERIFIED;
@@ -168,6 +168,11 @@ public final class Index<D extends Documents> {
             if (now - untilNanos >= 0) {
                 break;
             }
+        }
+        if (!hasPending()) {
+            // These collections never shrink, and a table may have 10,000 indexes.
+            pending = new LinkedHashMap<>();
+            deletions = new ArrayDeque<>(1);
         }
         Invariant.check(hasPending() || pendingBytes == 0, "%d bytes are pending without a key", pendingBytes);
     }

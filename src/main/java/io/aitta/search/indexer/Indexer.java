@@ -43,6 +43,7 @@ public class Indexer<D extends Documents> {
     private final LongSupplier clock;
     private final OpenIndexes<D> open;
     private final HeapPool.Charge pendingBytes;
+    private final HeapPool.Charge definitionBytes;
 
     private Catalog<D> catalog = Catalog.unread();
 
@@ -54,6 +55,9 @@ public class Indexer<D extends Documents> {
 
     /** The indexes know of all changes up to this entry. Invariant: checkpoint <= followed <= the view's index. */
     private long followed;
+
+    /** How many changes of the entry after {@link #followed} the indexes know too. */
+    private int followedChanges;
 
     /** The index of the newest view. */
     private long seen;
@@ -68,13 +72,20 @@ public class Indexer<D extends Documents> {
     /**
      * @param documentMemory the node's memory for open indexes
      * @param pendingMemory the node's memory for pending keys. While it is full, changes wait in the binlog
+     * @param definitionMemory the node's memory for definitions. A step fails if its definitions do not fit
      * @param clock monotonic, in nanoseconds
      */
-    public Indexer(IndexFiles<D> files, HeapPool documentMemory, HeapPool pendingMemory, LongSupplier clock) {
+    public Indexer(
+            IndexFiles<D> files,
+            HeapPool documentMemory,
+            HeapPool pendingMemory,
+            HeapPool definitionMemory,
+            LongSupplier clock) {
         this.files = files;
         this.clock = clock;
         open = new OpenIndexes<>(documentMemory);
         pendingBytes = pendingMemory.newCharge();
+        definitionBytes = definitionMemory.newCharge();
         checkpointNanos = clock.getAsLong();
     }
 
@@ -132,6 +143,7 @@ public class Indexer<D extends Documents> {
         discard();
         files.deleteAll();
         followed = view.index();
+        followedChanges = 0;
         writeCheckpoint(followed, view);
     }
 
@@ -141,6 +153,17 @@ public class Indexer<D extends Documents> {
         catalog = Catalog.unread();
         toCommit = null;
         pendingBytes.set(0);
+        definitionBytes.set(0);
+    }
+
+    private Index<D> create(Definition definition) {
+        definitionBytes.set(definitionBytes.bytes() + definition.heapBytes());
+        if (definitionBytes.pool().isFull()) {
+            throw new IllegalStateException("the definitions of the node's search indexes need more than "
+                    + (definitionBytes.pool().limitBytes() >> 20)
+                    + " MiB of heap; drop indexes, or give the node more memory");
+        }
+        return new Index<>(definition, files.documentsOf(definition), clock);
     }
 
     private void remove(Index<D> index) {
@@ -148,12 +171,13 @@ public class Indexer<D extends Documents> {
         open.forget(index);
         busy.remove(index);
         pendingBytes.set(pendingBytes.bytes() - index.pendingBytes());
+        definitionBytes.set(definitionBytes.bytes() - index.definition().heapBytes());
     }
 
     private void reloadCatalog(ReplicaView view) {
         if (catalog.revision != view.applied().getIndexesRevision()) {
             var before = catalog;
-            catalog = before.reload(view, definition -> new Index<>(definition, files.documentsOf(definition), clock));
+            catalog = before.reload(view, this::create);
             var dropped = before.missingFrom(catalog);
             dropped.forEach(this::remove);
             busy.addAll(catalog.missingFrom(before));
@@ -184,14 +208,29 @@ public class Indexer<D extends Documents> {
                 onGap(view);
             } else {
                 Invariant.check(page.through() > followed && page.through() <= view.index(), "a page is out of range");
-                page.entries().forEach(entry -> entry.changes().forEach(change -> note(entry.index(), change)));
-                followed = page.through();
+                notePage(page);
             }
             if (clock.getAsLong() - untilNanos >= 0) {
                 break;
             }
         }
         isLogAhead = followed < view.index();
+    }
+
+    /** May stop within an entry, because each of its thousands of keys may be pending in thousands of indexes. */
+    private void notePage(ReplicaView.Page page) {
+        for (var entry : page.entries()) {
+            Invariant.check(followedChanges == 0 || entry.index() == followed + 1, "a partly read entry is missing");
+            followed = entry.index() - 1;
+            while (followedChanges < entry.changes().size()) {
+                if (pendingBytes.bytes() > 0 && pendingBytes.pool().isOverdrawn()) {
+                    return;
+                }
+                note(entry.index(), entry.changes().get(followedChanges++));
+            }
+            followedChanges = 0;
+        }
+        followed = page.through();
     }
 
     private void onGap(ReplicaView view) {
@@ -209,8 +248,10 @@ public class Indexer<D extends Documents> {
                     .forEach(index -> charging(index, () -> index.deleted(entry, span)));
         } else if (change.getKind() != Change.Kind.KIND_UNSPECIFIED) {
             boolean isExpiryOnly = change.getKind() == Change.Kind.EXPIRY_CHANGED;
-            for (var index : catalog.byPrefix.matching(change.getKey())) {
-                charging(index, () -> index.changed(entry, copy(change.getKey()), isExpiryOnly));
+            var covering = catalog.byPrefix.matching(change.getKey());
+            var key = covering.isEmpty() ? change.getKey() : copy(change.getKey());
+            for (var index : covering) {
+                charging(index, () -> index.changed(entry, key, isExpiryOnly));
             }
         }
     }
@@ -359,6 +400,11 @@ public class Indexer<D extends Documents> {
 
     public final int openIndexes() {
         return open.size();
+    }
+
+    /** Whether work continues on other threads between the steps. */
+    public final boolean isMerging() {
+        return open.isMerging();
     }
 
     /** The prefixes of all indexes. */

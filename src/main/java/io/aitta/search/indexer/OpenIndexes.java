@@ -24,12 +24,7 @@ final class OpenIndexes<D extends Documents> {
 
     /** Must be called after anything that may have opened an index, or made it grow. */
     void used(Index<D> index, long nowNanos) {
-        forget(index);
-        long bytes = index.documents().heapBytes();
-        if (bytes > 0) {
-            uses.put(index, new Use(nowNanos, bytes));
-            charge.set(charge.bytes() + bytes);
-        }
+        measure(index, nowNanos);
         // The index in use stays open even if other replicas have filled the pool: they give way in their next step.
         while (charge.pool().isFull() && uses.size() > 1) {
             // Closing aborts a merge, and waits for its thread.
@@ -37,6 +32,23 @@ final class OpenIndexes<D extends Documents> {
             close(others.filter(other -> !other.documents().isMerging())
                     .findFirst()
                     .orElse(uses.keySet().iterator().next()));
+        }
+        // But many busy replicas would each keep a full write buffer. A commit frees the buffer, and may start a merge.
+        if (charge.pool().isOverdrawn() && uses.containsKey(index)) {
+            index.commit();
+            measure(index, nowNanos);
+            if (charge.pool().isOverdrawn() && !index.documents().isMerging()) {
+                close(index);
+            }
+        }
+    }
+
+    private void measure(Index<D> index, long nowNanos) {
+        forget(index);
+        long bytes = index.documents().heapBytes();
+        if (bytes > 0) {
+            uses.put(index, new Use(nowNanos, bytes));
+            charge.set(charge.bytes() + bytes);
         }
     }
 
@@ -68,6 +80,10 @@ final class OpenIndexes<D extends Documents> {
 
     List<Index<D>> all() {
         return new ArrayList<>(uses.keySet());
+    }
+
+    boolean isMerging() {
+        return uses.keySet().stream().anyMatch(index -> index.documents().isMerging());
     }
 
     int size() {

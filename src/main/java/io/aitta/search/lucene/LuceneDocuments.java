@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.config.Directories;
 import io.aitta.kv.Queries;
-import io.aitta.kv.indexes.DocumentReader;
 import io.aitta.kv.indexes.Source;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;
@@ -43,7 +42,7 @@ public final class LuceneDocuments implements Documents {
     private static final int MAX_STALE_KEYS = 4096;
     private static final int MAX_INVALID_KEYS = 16;
 
-    /** The indexer has no deadline, and reads one key at a time, whose size the table limits. */
+    /** The indexer has no deadline, and {@link IndexingMemory} counts the heap of a document. */
     private static final TimeLimit NO_TIME_LIMIT = new TimeLimit(Long.MAX_VALUE, () -> 0);
 
     private static final WorkMemory NO_MEMORY_LIMIT = new WorkMemory(Long.MAX_VALUE);
@@ -54,8 +53,7 @@ public final class LuceneDocuments implements Documents {
 
     private final Path path;
     private final Definition definition;
-    private final long bufferBytes;
-    private final DocumentReader sources;
+    private final IndexingMemory heap;
 
     /** What the next commit will record. */
     private IndexCommit state;
@@ -66,18 +64,17 @@ public final class LuceneDocuments implements Documents {
     private @Nullable OpenIndex open;
     private long diskBytes;
 
-    LuceneDocuments(Path path, Definition definition, long bufferBytes) {
+    LuceneDocuments(Path path, Definition definition, IndexingMemory heap) {
         this.path = path;
         this.definition = definition;
-        this.bufferBytes = bufferBytes;
-        sources = new DocumentReader(definition.schema());
+        this.heap = heap;
         state = Commits.initial(definition.name());
     }
 
     private <T> T with(Action<T> action) {
         try {
             if (open == null) {
-                open = new OpenIndex(path, definition.schema(), bufferBytes);
+                open = new OpenIndex(path, definition.schema(), heap);
             }
             return action.on(open);
         } catch (IOException e) {
@@ -114,9 +111,10 @@ public final class LuceneDocuments implements Documents {
 
     @Override
     public void update(ByteString key, ReplicaView view) {
-        try (var memory = NO_MEMORY_LIMIT.claim()) {
+        try (var memory = NO_MEMORY_LIMIT.claim();
+                var claim = heap.claimFor(key)) {
             var keys = keysOf(view, memory);
-            var source = sources.read(keys, key, view.nowMillis());
+            var source = with(index -> index.sources.read(keys, key, view.nowMillis(), claim));
             if (source instanceof Source.Values values) {
                 var header = keys.get(key).orElseThrow();
                 noteExpiry(DocumentMapper.expiresAt(header));

@@ -23,13 +23,12 @@ public final class LuceneFiles implements IndexFiles<LuceneDocuments> {
 
     private final Path directory;
     private final Path checkpoint;
-    private final long bufferBytes;
+    private final IndexingMemory memory;
 
-    /** @param bufferBytes the heap at which one index writes its buffered documents to a segment */
-    public LuceneFiles(Path directory, long bufferBytes) {
+    public LuceneFiles(Path directory, IndexingMemory memory) {
         this.directory = directory;
         this.checkpoint = directory.resolve("checkpoint");
-        this.bufferBytes = bufferBytes;
+        this.memory = memory;
     }
 
     @Override
@@ -98,6 +97,6 @@ public final class LuceneFiles implements IndexFiles<LuceneDocuments> {
 
     @Override
     public LuceneDocuments documentsOf(Definition definition) {
-        return new LuceneDocuments(directory.resolve(Long.toString(definition.id())), definition, bufferBytes);
+        return new LuceneDocuments(directory.resolve(Long.toString(definition.id())), definition, memory);
     }
 }

@@ -6,6 +6,7 @@ import io.aitta.kv.indexes.VectorOptions;
 import io.aitta.search.fields.Fields;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.apache.lucene.codecs.KnnVectorsFormat;
 import org.apache.lucene.codecs.KnnVectorsReader;
@@ -48,12 +49,16 @@ public final class SchemaCodec extends Lucene912Codec {
     private final Map<String, KnnVectorsFormat> graphs = new HashMap<>();
 
     public SchemaCodec(Schema schema) {
+        // Lucene writes four files, each with a buffer, for each instance of a format.
+        var formats = new HashMap<List<Integer>, KnnVectorsFormat>();
         for (var field : schema.fields()) {
             if (field.type() == SchemaField.Type.VECTOR && field.vector().algorithm() == VectorOptions.Algorithm.HNSW) {
                 var options = field.vector();
-                graphs.put(
-                        Fields.value(field),
-                        new Hnsw(new Lucene99HnswVectorsFormat(options.maxConnections(), options.efConstruction())));
+                var format = formats.computeIfAbsent(
+                        List.of(options.maxConnections(), options.efConstruction()),
+                        unused -> new Hnsw(
+                                new Lucene99HnswVectorsFormat(options.maxConnections(), options.efConstruction())));
+                graphs.put(Fields.value(field), format);
             }
         }
     }

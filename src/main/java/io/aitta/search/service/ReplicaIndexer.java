@@ -139,7 +139,8 @@ final class ReplicaIndexer implements IndexFollower {
 
     private void step(SharedSnapshot view) {
         if (indexer == null) {
-            indexer = new Indexer<>(files, node.documentMemory(), node.pendingMemory(), replica::nowNanos);
+            indexer = new Indexer<>(
+                    files, node.documentMemory(), node.pendingMemory(), node.definitionMemory(), replica::nowNanos);
         }
         var current = indexer;
         verifySuspect(current);

@@ -2,7 +2,9 @@ package io.aitta.search.service;
 
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.aitta.common.HeapPool;
+import io.aitta.common.HeapShare;
 import io.aitta.kv.space.WorkMemory;
+import io.aitta.search.lucene.IndexingMemory;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
@@ -16,19 +18,30 @@ import java.util.concurrent.TimeUnit;
  * because that closes the file that Lucene is using.
  *
  * @param heapBytes the whole share: half for open indexes, an eighth for pending keys, an eighth for cursors, and a quarter for queries
+ * @param definitionMemory beyond the share, like {@code indexingMemory}. A heap of 1 GiB holds about 90,000 small indexes
  */
 record SearchResources(
         long heapBytes,
         HeapPool documentMemory,
         HeapPool pendingMemory,
+        HeapPool definitionMemory,
+        IndexingMemory indexingMemory,
         WorkMemory queryMemory,
         ScheduledExecutorService indexerThreads,
         ExecutorService queryThreads) {
 
+    /** An indexer's thread reads a value, of up to 16 MiB by default, before it can count the value. */
+    private static final long HEAP_PER_INDEXER = 256 << 20;
+
+    /** Lucene gains little from a larger write buffer. */
+    private static final long MAX_BUFFER_BYTES = 64 << 20;
+
     static SearchResources of(long heapBytes) {
         int cores = Runtime.getRuntime().availableProcessors();
+        long wholeHeap = HeapShare.heapBytes();
+        int indexerCount = (int) Math.max(2, Math.min(cores / 2, wholeHeap / HEAP_PER_INDEXER));
         var indexers = new ScheduledThreadPoolExecutor(
-                Math.max(2, cores / 2), named("aitta-search-indexer-%d"), new ThreadPoolExecutor.DiscardPolicy());
+                indexerCount, named("aitta-search-indexer-%d"), new ThreadPoolExecutor.DiscardPolicy());
         indexers.setRemoveOnCancelPolicy(true);
         indexers.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
         // The queue is bounded by the connections, each of which has one search at a time.
@@ -40,6 +53,8 @@ record SearchResources(
                 heapBytes,
                 new HeapPool(heapBytes / 2),
                 new HeapPool(heapBytes / 8),
+                new HeapPool(wholeHeap / 8),
+                new IndexingMemory(Math.min(MAX_BUFFER_BYTES, heapBytes / 4), heapBytes / indexerCount, wholeHeap / 2),
                 new WorkMemory(heapBytes / 4),
                 indexers,
                 queries);
@@ -56,11 +71,6 @@ record SearchResources(
 
     long cursorBytes() {
         return heapBytes / 8;
-    }
-
-    /** The size of one index's write buffer. Lucene gains little from a larger one than 64 MiB. */
-    long bufferBytes() {
-        return Math.min(64 << 20, heapBytes / 4);
     }
 
     long usedBytes() {

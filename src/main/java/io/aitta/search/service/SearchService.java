@@ -145,7 +145,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
             }
             running = indexers.get(replica.id());
             if (running == null || running.isClosed()) {
-                var files = new LuceneFiles(directoryOf(replica.id()), resources.bufferBytes());
+                var files = new LuceneFiles(directoryOf(replica.id()), resources.indexingMemory());
                 running = new ReplicaIndexer(replica, files, resources, queries());
                 onDisk.add(replica.id());
                 indexers.put(replica.id(), running);
@@ -173,7 +173,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
         for (var partition : tidyUp()) {
             try {
                 // The checkpoint goes first, and without it nothing that a crash leaves behind is used.
-                new LuceneFiles(directoryOf(partition), 0).deleteAll();
+                new LuceneFiles(directoryOf(partition), resources.indexingMemory()).deleteAll();
                 onDisk.remove(partition);
             } catch (UncheckedIOException failure) {
                 LOG.warn("The search indexes of {} were not deleted", partition, failure);

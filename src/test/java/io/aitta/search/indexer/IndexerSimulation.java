@@ -42,6 +42,7 @@ final class IndexerSimulation {
     private final SimulatedFiles files;
     private final HeapPool documentMemory;
     private final HeapPool pendingMemory;
+    private final HeapPool definitionMemory = new HeapPool(1 << 20);
 
     private Indexer<MapDocuments> indexer;
     private long nanos;
@@ -59,8 +60,10 @@ final class IndexerSimulation {
         log = new SimulatedLog(random);
         log.skipsGaps = bug == Bug.SKIPS_TRIMMED_ENTRIES;
         files = new SimulatedFiles(random, bug);
-        documentMemory = new HeapPool(seed % 2 == 0 ? 150 : 1 << 20);
-        pendingMemory = new HeapPool(seed % 4 < 2 ? 300 : 1 << 20);
+        // The smallest pools are overdrawn by one open index, and by one pending key.
+        boolean isTiny = seed % 8 >= 4;
+        documentMemory = new HeapPool(seed % 2 == 0 ? (isTiny ? 52 : 150) : 1 << 20);
+        pendingMemory = new HeapPool(seed % 4 < 2 ? (isTiny ? 60 : 300) : 1 << 20);
         indexer = newIndexer();
     }
 
@@ -83,7 +86,7 @@ final class IndexerSimulation {
         settle();
 
         indexer.close();
-        assertThat(documentMemory.usedBytes() + pendingMemory.usedBytes())
+        assertThat(documentMemory.usedBytes() + pendingMemory.usedBytes() + definitionMemory.usedBytes())
                 .as("memory after closing")
                 .isZero();
         indexer = newIndexer();
@@ -243,7 +246,7 @@ final class IndexerSimulation {
     }
 
     private Indexer<MapDocuments> newIndexer() {
-        return new Indexer<>(files, documentMemory, pendingMemory, this::clock) {
+        return new Indexer<>(files, documentMemory, pendingMemory, definitionMemory, this::clock) {
             @Override
             boolean hasFollowed(ReplicaView view) {
                 return bug == Bug.SERVES_BEFORE_FOLLOWING || super.hasFollowed(view);

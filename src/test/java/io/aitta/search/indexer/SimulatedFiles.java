@@ -118,7 +118,8 @@ final class SimulatedFiles implements IndexFiles<SimulatedFiles.MapDocuments> {
     /** The document that a key has in a view. */
     static Optional<Document> read(Schema schema, ByteString key, ReplicaView view) {
         var keys = keysOf(view);
-        if (!(new DocumentReader(schema).read(keys, key, view.nowMillis()) instanceof Source.Values values)) {
+        if (!(new DocumentReader(schema).read(keys, key, view.nowMillis(), bytes -> {})
+                instanceof Source.Values values)) {
             return Optional.empty();
         }
         var texts = values.fields().stream()

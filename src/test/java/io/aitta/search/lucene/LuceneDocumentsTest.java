@@ -1,8 +1,11 @@
 package io.aitta.search.lucene;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import com.sun.management.ThreadMXBean;
+import io.aitta.Await;
 import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.indexes.SchemaParser;
 import io.aitta.kv.rows.KeySpan;
@@ -13,12 +16,17 @@ import io.aitta.search.indexer.Checkpoint;
 import io.aitta.search.indexer.Definition;
 import io.aitta.search.indexer.ReplicaView;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class LuceneDocumentsTest implements ReplicaView {
 
@@ -26,6 +34,8 @@ class LuceneDocumentsTest implements ReplicaView {
             7, bytes("i"), SchemaParser.parse("SCHEMA t TEXT v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"));
 
     private final MemoryRedis redis = new MemoryRedis();
+
+    private final IndexingMemory memory = new IndexingMemory(1 << 20, 1 << 20, 64 << 20);
 
     @TempDir
     Path directory;
@@ -35,7 +45,7 @@ class LuceneDocumentsTest implements ReplicaView {
     }
 
     private LuceneFiles files() {
-        return new LuceneFiles(directory, 1 << 20);
+        return new LuceneFiles(directory, memory);
     }
 
     private LuceneDocuments committed(String... keys) {
@@ -94,6 +104,92 @@ class LuceneDocumentsTest implements ReplicaView {
         assertThat(files().readCheckpoint()).contains(new Checkpoint(1, 2, 3));
         flipMiddleByte(directory.resolve("checkpoint"));
         assertThat(files().readCheckpoint()).isEmpty();
+    }
+
+    /** An index whose fields all have the same path and type. The key {@code k} gets an array as its member v. */
+    private LuceneDocuments ofArray(int fields, String path, String type, String element, int elements) {
+        redis.call("json.set", "k", "$", "{\"v\":[" + String.join(",", Collections.nCopies(elements, element)) + "]}");
+        var schema = new StringBuilder("ON JSON SCHEMA");
+        for (int i = 0; i < fields; i++) {
+            schema.append(" " + path + " AS f" + i + " " + type);
+        }
+        return files().documentsOf(new Definition(8, bytes("j"), SchemaParser.parse(schema.toString())));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            1024 | 1    | VECTOR FLAT 6 TYPE INT8 DIM 32768 DISTANCE_METRIC L2 | 1 | 32768 | 1048576 elements
+            1024 | 1    | NUMERIC         | 1       | 100000 | 100000 indexed values
+            1    | 5000 | NUMERIC         | 1       | 100000 | 100000 indexed values
+            1    | 5000 | NUMERIC         | null    | 100000 | too large for the paths
+            1024 | 1    | TAG             | ""      | 100000 | 100000 indexed values
+            1024 | 1    | TAG SEPARATOR , | ",,,,," | 10000  | 100000 indexed values
+            1024 | 1    | TEXT            | ""      | 100000 | 100000 indexed values
+            1024 | 1    | GEO             | "1,1"   | 10000  | 100000 indexed values
+            """)
+    void aValueThatIsSelectedManyTimesIsAnIndexingFailureBeforeItFillsTheHeap(
+            int fields, int branches, String type, String element, int elements, String error) throws IOException {
+        String path = "$[" + String.join(",", Collections.nCopies(branches, "'v'")) + "]";
+        var documents = ofArray(fields, path, type, element, elements);
+        var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+        documents.update(bytes("k"), this);
+        assertThat(threads.getCurrentThreadAllocatedBytes() - before)
+                .as("allocated bytes, including garbage")
+                .isLessThan(256 << 20);
+        assertThat(documents.state().getError()).contains(error);
+        assertThat(documents.state().getInvalidKeysList()).containsExactly(bytes("k"));
+        assertThat(count(documents)).isZero();
+    }
+
+    @Test
+    void aValidDocumentThatTheHeapCannotHoldIsAnErrorAndIsNotSkipped() throws IOException {
+        var documents = ofArray(4, "$.v", "TEXT", '"' + "word ".repeat(200_000) + '"', 1);
+        assertThatThrownBy(() -> documents.update(bytes("k"), this))
+                .hasMessageContaining("the key 'k' needs more than 64 MiB of heap; delete the key");
+        redis.call("del k");
+        documents.update(bytes("k"), this);
+        assertThat(count(documents)).isZero();
+    }
+
+    @Test
+    void onlyLargeDocumentsWaitForEachOther() throws Exception {
+        var documents = ofArray(1, "$.v", "NUMERIC", "1", 10_000);
+        var large = new Thread(() -> documents.update(bytes("k"), this));
+        try (var other = memory.claimFor(bytes("other"))) {
+            other.accept(2 << 20);
+            assertThat(count(committed("small"))).isEqualTo(1);
+            large.start();
+            Await.until("the large document waits", () -> large.getState() == Thread.State.WAITING);
+        }
+        large.join();
+        assertThat(count(documents)).isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aMergeOfALargeGraphWaitsForAPermitOrForTheIndexToClose(boolean closes) {
+        var schema = SchemaParser.parse("SCHEMA v VECTOR HNSW 8 TYPE INT8 DIM 3 DISTANCE_METRIC L2 M 512");
+        var documents = files().documentsOf(new Definition(9, bytes("g"), schema));
+        memory.graphMerges.drainPermits();
+        for (int i = 101; i <= 300; i++) {
+            redis.call("hset k" + i + " v " + i);
+            documents.update(bytes("k" + i), this);
+            if (i % 20 == 0) {
+                documents.refresh();
+            }
+        }
+        Await.until("the merge waits", memory.graphMerges::hasQueuedThreads);
+        if (closes) {
+            documents.close();
+        }
+        memory.graphMerges.release();
+        Await.until("the merge has ended", () -> !documents.isMerging());
+        documents.close();
+        assertThat(memory.graphMerges.availablePermits()).isEqualTo(1);
     }
 
     private static void flipMiddleByte(Path file) throws IOException {

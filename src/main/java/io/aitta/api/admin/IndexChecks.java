@@ -39,7 +39,9 @@ final class IndexChecks {
             IndexesReport report,
             BiConsumer<CheckVerdict, String> findings) {
         String subject = "the search indexes of table '" + table + "' on node " + node;
-        if (!report.getError().isEmpty()) {
+        if (report.getSuspended()) {
+            findings.accept(CHECK_VERDICT_DEGRADED, subject + " are suspended, because " + report.getError());
+        } else if (!report.getError().isEmpty()) {
             findings.accept(
                     CHECK_VERDICT_DEGRADED,
                     subject + " have failed, and are retried: " + report.getError()

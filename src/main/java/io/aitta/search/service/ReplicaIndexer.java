@@ -1,6 +1,7 @@
 package io.aitta.search.service;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.IndexFollower;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.IndexesReport;
@@ -8,8 +9,10 @@ import io.aitta.search.indexer.Demand;
 import io.aitta.search.indexer.Index;
 import io.aitta.search.indexer.Indexer;
 import io.aitta.search.indexer.Indexer.Next;
+import io.aitta.search.indexer.Probation;
 import io.aitta.search.lucene.LuceneDocuments;
 import io.aitta.search.lucene.LuceneFiles;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -25,8 +28,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the {@link Indexer} of one replica. Its steps never overlap. Whatever a step throws, the indexer is discarded,
- * and a new one continues from the checkpoint after a pause, as after a restart of the node. The other methods are
- * thread-safe, and do not block.
+ * and a new one continues from the checkpoint after a pause, as after a restart of the node. {@link Probation} handles
+ * the failures that end the process. The other methods are thread-safe, and do not block.
  */
 final class ReplicaIndexer implements IndexFollower {
 
@@ -45,9 +48,15 @@ final class ReplicaIndexer implements IndexFollower {
 
     private static final Duration REPORT_INTERVAL = Duration.ofMillis(100);
 
+    private static final String SUSPENDED = "the node has exited " + Probation.MAX_EXITS
+            + " times in a row while it was indexing this table. If the node ran out of memory, drop the index that is"
+            + " too large (FT.DROPINDEX), which resumes indexing. Or remove the cause, such as a large key or a small"
+            + " heap, and then stop and start the node";
+
     final LocalReplica replica;
 
     private final LuceneFiles files;
+    private final ExitsFile exits;
     private final SearchResources node;
     private final QueryRunner queries;
     private final SerialTask steps;
@@ -66,14 +75,16 @@ final class ReplicaIndexer implements IndexFollower {
     // Only the steps use the following fields.
     private final List<PendingSearch> waiting = new ArrayList<>();
     private @Nullable Indexer<LuceneDocuments> indexer;
+    private @Nullable Probation probation;
     private Duration pause = Duration.ZERO;
     private long resumeNanos;
     private long suspicionNanos;
     private long reportNanos;
 
-    ReplicaIndexer(LocalReplica replica, LuceneFiles files, SearchResources node, QueryRunner queries) {
+    ReplicaIndexer(LocalReplica replica, Path directory, SearchResources node, QueryRunner queries) {
         this.replica = replica;
-        this.files = files;
+        files = new LuceneFiles(directory, node.indexingMemory());
+        exits = new ExitsFile(directory);
         this.node = node;
         this.queries = queries;
         steps = new SerialTask(node.indexerThreads(), this::step);
@@ -126,18 +137,56 @@ final class ReplicaIndexer implements IndexFollower {
             waiting.forEach(search -> search.delayedBy("the indexer has failed: " + report.getError()));
             steps.runWithin(Duration.ofNanos(resumeNanos - replica.nowNanos()));
         } else {
-            backPressure.beginStep();
             // The searches have arrived before the snapshot is taken, so it has every write that they must see.
             try (var view = new SharedSnapshot(replica)) {
-                step(view);
-            } catch (RuntimeException | InternalError | OutOfMemoryError failure) {
+                stepUnlessSuspended(view);
+            } catch (RuntimeException | VirtualMachineError | LinkageError | AssertionError failure) {
                 // The JVM reports a failed read of a mapped file as an InternalError.
                 onFailure(failure);
             }
         }
     }
 
-    private void step(SharedSnapshot view) {
+    private void stepUnlessSuspended(SharedSnapshot view) {
+        if (probation == null) {
+            long lastIndex =
+                    replica.status().map(status -> status.lastIndex().value()).orElse(view.index());
+            probation = new Probation(exits.read(), lastIndex, replica.nowNanos());
+        }
+        var guard = probation;
+        guard.observe(view.index(), view.applied().getIndexesRevision());
+        if (guard.isSuspended()) {
+            reportSuspension();
+            return;
+        }
+        exits.write(guard.ifExiting(true));
+        boolean isMerging = false;
+        try {
+            isMerging = step(view).isMerging();
+            guard.afterStep(report.getReady(), isMerging, neededAfter, replica.nowNanos());
+        } finally {
+            exits.write(guard.ifExiting(isMerging));
+        }
+        if (guard.hasExits()) {
+            steps.runWithin(TICK);
+        }
+    }
+
+    private void reportSuspension() {
+        if (!report.getSuspended()) {
+            LOG.error("The search indexes of {} are suspended, because {}", replica.id(), SUSPENDED);
+            publish(IndexesReport.newBuilder()
+                    .setSuspended(true)
+                    .setError(SUSPENDED)
+                    .build());
+        }
+        waiting.forEach(search -> search.fail(new RedisException(
+                "ERR the search indexes on node " + replica.node() + " are suspended, because " + SUSPENDED)));
+        waiting.clear();
+    }
+
+    private Indexer<LuceneDocuments> step(SharedSnapshot view) {
+        backPressure.beginStep();
         if (indexer == null) {
             indexer = new Indexer<>(
                     files, node.documentMemory(), node.pendingMemory(), node.definitionMemory(), replica::nowNanos);
@@ -162,6 +211,7 @@ final class ReplicaIndexer implements IndexFollower {
         } else if (next != Next.NEVER || !demands.isEmpty()) {
             steps.runWithin(next == Next.NOW ? Duration.ZERO : TICK);
         }
+        return current;
     }
 
     private Next runStep(Indexer<LuceneDocuments> current, SharedSnapshot view, Map<ByteString, Searches> demands) {
@@ -262,7 +312,11 @@ final class ReplicaIndexer implements IndexFollower {
         boolean isRepeated = replica.nowNanos() - resumeNanos < 2 * MAX_PAUSE.toNanos() && !pause.isZero();
         pause = isRepeated ? Duration.ofNanos(Math.min(2 * pause.toNanos(), MAX_PAUSE.toNanos())) : ENTRY_DELAY;
         resumeNanos = replica.nowNanos() + pause.toNanos();
-        publish(report.toBuilder().setError(failure.toString()).setReady(false).build());
+        publish(report.toBuilder()
+                .setError(failure.toString())
+                .setSuspended(false)
+                .setReady(false)
+                .build());
         if (!isStopping) {
             LOG.warn(
                     "The search indexer of {} failed, and starts again in {} ms",
@@ -287,6 +341,7 @@ final class ReplicaIndexer implements IndexFollower {
             } catch (RuntimeException failure) {
                 LOG.warn("The search indexes of {} were not committed, and will catch up later", replica.id(), failure);
             } finally {
+                exits.write(Probation.Exits.NONE);
                 closed.complete(null);
             }
         }

@@ -14,6 +14,7 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.search.indexer.Probation.Exits;
 import io.aitta.search.lucene.LuceneFiles;
 import io.aitta.storage.rocksdb.Store;
 import java.io.UncheckedIOException;
@@ -28,6 +29,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,7 +76,8 @@ public final class SearchService implements BulkReader, AutoCloseable {
         heap.measure(HeapShare.SEARCH, resources.heapBytes(), resources::usedBytes);
         for (String name : Optional.ofNullable(directory.toFile().list()).orElse(new String[0])) {
             try {
-                onDisk.add(PartitionId.parse(name.replace('#', '/')));
+                onDisk.add(PartitionId.parse(name.replaceFirst(Pattern.quote(ExitsFile.SUFFIX) + "$", "")
+                        .replace('#', '/')));
             } catch (IllegalArgumentException foreign) {
                 LOG.warn("{} is not a directory of search indexes, and is ignored", directory.resolve(name));
             }
@@ -145,8 +148,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
             }
             running = indexers.get(replica.id());
             if (running == null || running.isClosed()) {
-                var files = new LuceneFiles(directoryOf(replica.id()), resources.indexingMemory());
-                running = new ReplicaIndexer(replica, files, resources, queries());
+                running = new ReplicaIndexer(replica, directoryOf(replica.id()), resources, queries());
                 onDisk.add(replica.id());
                 indexers.put(replica.id(), running);
                 running.start();
@@ -174,6 +176,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
             try {
                 // The checkpoint goes first, and without it nothing that a crash leaves behind is used.
                 new LuceneFiles(directoryOf(partition), resources.indexingMemory()).deleteAll();
+                new ExitsFile(directoryOf(partition)).write(Exits.NONE);
                 onDisk.remove(partition);
             } catch (UncheckedIOException failure) {
                 LOG.warn("The search indexes of {} were not deleted", partition, failure);

@@ -108,7 +108,8 @@ class LuceneDocumentsTest implements ReplicaView {
 
     /** An index whose fields all have the same path and type. The key {@code k} gets an array as its member v. */
     private LuceneDocuments ofArray(int fields, String path, String type, String element, int elements) {
-        redis.call("json.set", "k", "$", "{\"v\":[" + String.join(",", Collections.nCopies(elements, element)) + "]}");
+        String array = String.join(",", Collections.nCopies(elements, element));
+        assertThat(redis.call("json.set", "k", "$", "{\"v\":[" + array + "]}")).hasToString("OK");
         var schema = new StringBuilder("ON JSON SCHEMA");
         for (int i = 0; i < fields; i++) {
             schema.append(" " + path + " AS f" + i + " " + type);
@@ -147,7 +148,7 @@ class LuceneDocumentsTest implements ReplicaView {
 
     @Test
     void aValidDocumentThatTheHeapCannotHoldIsAnErrorAndIsNotSkipped() throws IOException {
-        var documents = ofArray(4, "$.v", "TEXT", '"' + "word ".repeat(200_000) + '"', 1);
+        var documents = ofArray(40, "$.v", "TEXT", '"' + "word ".repeat(20_000) + '"', 1);
         assertThatThrownBy(() -> documents.update(bytes("k"), this))
                 .hasMessageContaining("the key 'k' needs more than 64 MiB of heap; delete the key");
         redis.call("del k");

@@ -643,7 +643,16 @@ final class CheckRules {
         if (!hasResponded || state.getReceivingSnapshot() && partition.getMigration() != 0) {
             return;
         }
-        if (!state.getKnown()) {
+        var id = isMeta(partition)
+                ? Optional.of(PartitionId.META)
+                : cluster.topology()
+                        .partition(partition.getTable(), partition.getPartition())
+                        .map(PartitionInfo::id);
+        var brokenInvariant = id.flatMap(
+                known -> InvariantChecks.problem(known, partition, new NodeId(replica.getNode()), cluster.reports()));
+        if (brokenInvariant.isPresent()) {
+            about(CHECK_KIND_REPLICA, partition, replica, brokenInvariant.get());
+        } else if (!state.getKnown()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is not there");
         } else if (state.getStarting()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is starting");

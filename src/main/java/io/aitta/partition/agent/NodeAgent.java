@@ -1,5 +1,6 @@
 package io.aitta.partition.agent;
 
+import com.google.common.base.Ascii;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -12,6 +13,7 @@ import io.aitta.metrics.Metrics;
 import io.aitta.metrics.ProcessResources;
 import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
+import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.ReplicaGauges;
@@ -142,6 +144,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Supplier<LoadReport> holdings,
             Supplier<List<CertificateExpiry>> certificates,
             Supplier<MembershipReport> membership) {}
+
+    /** In characters, so that a report fits into a message even if all of its replicas have broken an invariant. */
+    private static final int MAX_INVARIANT_LENGTH = 300;
 
     private final Parts node;
     private final NodeId self;
@@ -418,6 +423,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var status = replica == null ? null : replica.status().orElse(null);
         var report = ReplicaReport.newBuilder();
         var state = report.getStateBuilder().setKnown(true).setFailed(status == null);
+        Optional.ofNullable(replica)
+                .flatMap(LocalReplica::brokenInvariant)
+                .ifPresent(what -> report.setBrokenInvariant(Ascii.truncate(what, MAX_INVARIANT_LENGTH, "...")));
         if (replica == null || status == null) {
             state.setStarting(replica == null ? !replicas.isSuspended() : replica.isStarting());
             return report.build();

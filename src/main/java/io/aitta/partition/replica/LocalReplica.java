@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import com.google.common.base.Throwables;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Pipelining;
@@ -98,6 +100,7 @@ public final class LocalReplica implements SnapshotSource {
 
     private volatile History history = new History();
     private volatile @Nullable IndexFollower indexer;
+    private volatile @Nullable String brokenInvariant;
     private volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
 
     /** @param node the replicas of the node, which need not include this one yet */
@@ -138,6 +141,20 @@ public final class LocalReplica implements SnapshotSource {
     @Override
     public ReplicaStore store() {
         return store;
+    }
+
+    /** The first invariant that the log has broken. A restart of the log does not clear it: the data may be wrong. */
+    public Optional<String> brokenInvariant() {
+        return Optional.ofNullable(brokenInvariant);
+    }
+
+    /** Called only by the {@link Replica} actor. */
+    void noteLogFailure(Throwable failure) {
+        for (var cause : Throwables.getCausalChain(failure)) {
+            if (cause instanceof Invariant.Broken && brokenInvariant == null) {
+                brokenInvariant = cause.getMessage();
+            }
+        }
     }
 
     public ReadGate reads() {

@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.ChildFailed;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.Terminated;
@@ -346,7 +347,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 .onMessageEquals(Signal.STOP, this::onStop)
                 .onMessageEquals(Signal.IDLE, this::onIdle)
                 .onMessageEquals(Signal.LOG_GONE, this::onLogGone)
-                .onSignal(Terminated.class, terminated -> onLogTerminated())
+                .onSignal(Terminated.class, this::onLogTerminated)
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
@@ -469,7 +470,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    private Behavior<Command> onLogTerminated() {
+    private Behavior<Command> onLogTerminated(Terminated terminated) {
+        if (terminated instanceof ChildFailed failed) {
+            local.noteLogFailure(failed.getCause());
+        }
         getContext().getSelf().tell(Signal.LOG_GONE);
         return this;
     }

@@ -219,6 +219,21 @@ class CheckServiceTest {
     }
 
     @Test
+    void aRunningReplicaThatHasBrokenAnInvariantIsReplacedOnlyIfAMajorityIsIntact() {
+        var broken = replica(Role.ROLE_SECONDARY, 100).toBuilder()
+                .setBrokenInvariant("would cut committed 5")
+                .build();
+        instead(0, "n002", broken);
+        var finding = onlyFinding();
+        assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
+        assertThat(finding.getMessage()).contains("users/0", "would cut committed 5", "stop node n002", "an empty one");
+
+        instead(0, "n003", broken);
+        assertThat(beforeRestart()).hasSize(2).allSatisfy(message -> assertThat(message)
+                .contains("Keep its data directory", "stop n001 until the partition has another primary"));
+    }
+
+    @Test
     void aPartitionThatIsLateInRemovingExpiredKeysIsReported() {
         nodes.report(new NodeId("n002"), report -> report.putExpiryLagMillis("users@1/1", 95_000)
                 .putExpiryLagMillis("users@1/2", CheckRules.MAX_EXPIRY_LAG_MILLIS));

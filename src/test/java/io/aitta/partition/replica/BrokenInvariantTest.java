@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Term;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
@@ -43,6 +45,7 @@ class BrokenInvariantTest extends LiveGroup implements PublicationHandler {
         node.write(P, APPEND_AND_PUBLISH);
         assertThat(node.read(P, "k", ReadLevel.STRONG)).asString().isEqualTo("x");
         assertThat(termOf(node, P)).isEqualTo(term);
+        assertThat(reportedInvariant(node, P)).isEmpty();
 
         // The replica recovers from its binlog, and then evaluates the waiting write again.
         nextFailure.set(Invariant.broken("as the test wants it"));
@@ -52,6 +55,18 @@ class BrokenInvariantTest extends LiveGroup implements PublicationHandler {
 
         node.write(OTHER, APPEND_AND_PUBLISH);
         assertThat(termOf(node, OTHER)).isEqualTo(otherTerm);
+        assertThat(reportedInvariant(node, P)).contains("as the test wants it");
+        assertThat(reportedInvariant(node, OTHER)).isEmpty();
+    }
+
+    private static String reportedInvariant(LiveNode node, PartitionId partition) {
+        return node.agents
+                .status(N1, NodeAgentClient.replicasOf(List.of(partition)).build(), Duration.ofSeconds(30))
+                .toCompletableFuture()
+                .join()
+                .orElseThrow()
+                .getReplicasOrThrow(partition.toString())
+                .getBrokenInvariant();
     }
 
     private static Term termOf(LiveNode node, PartitionId partition) {

@@ -48,6 +48,12 @@ public final class RaftNode {
     /** The primary of the persisted term, if known. */
     private Optional<NodeId> knownPrimary = Optional.empty();
     /**
+     * Whether the last message of {@link #knownPrimary} arrived while its node was reported unreachable. That message
+     * may be the last one before a crash, so the return of the node does not prove that the group has a primary. A voter
+     * then sends a pre-vote, to which a primary that still has its role responds with an append.
+     */
+    private boolean isPrimarySuspected;
+    /**
      * The commit index: entries up to it were handed to the actor by {@link Effect.Apply}. It never exceeds the last
      * index of the log. It only decreases with a snapshot that replaces an untrusted log
      * ({@link SnapshotReceiver#isLogUntrusted}).
@@ -355,7 +361,7 @@ public final class RaftNode {
         election.resetBackoff();
         long promised = rules.promisedNanos(leaseNanos, config.leaseNanos());
         election.promiseUntil(now + promised + config.driftNanos());
-        if (unreachable.contains(from)) {
+        if (isPrimarySuspected) {
             // Accept the message, but keep an election scheduled: the sender is already marked unreachable, so the
             // failure detector will not report it again.
             election.schedule(now);
@@ -437,6 +443,7 @@ public final class RaftNode {
     void becomePrimary(Term term, List<Ready.Outgoing> out, Ready ready, long now) {
         role = Status.Role.PRIMARY;
         knownPrimary = Optional.of(self);
+        isPrimarySuspected = false;
         election.cancel();
         election.resetBackoff();
         primary = new PrimaryRole(this, term);
@@ -447,6 +454,7 @@ public final class RaftNode {
         role = Status.Role.SECONDARY;
         primary = null;
         knownPrimary = of;
+        isPrimarySuspected = of.isPresent() && unreachable.contains(of.get());
         election.cancel();
     }
 
@@ -473,7 +481,7 @@ public final class RaftNode {
     }
 
     boolean isPrimaryReachable() {
-        return knownPrimary.isPresent() && !unreachable.contains(knownPrimary.get());
+        return knownPrimary.isPresent() && !isPrimarySuspected;
     }
 
     int reachableVoters(Membership membership) {

@@ -13,6 +13,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.NodeId;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -133,6 +134,45 @@ class RaftNodeTest {
         assertThat(bench.raft.wakeAtNanos()).isEqualTo(Long.MAX_VALUE);
         bench.tell(new Input.PeerReachable(C));
         assertThat(bench.raft.wakeAtNanos()).isNotEqualTo(Long.MAX_VALUE);
+    }
+
+    /** A's disk is restored to a time when A was a learner, so A requests no votes. Found by seed 6008574. */
+    @Test
+    void aVoterIsElectedIfThePrimaryReturnsAsALearnerAfterALateHeartbeat() {
+        var voter = Bench.blank(B);
+        voter.tell(new Input.Bootstrap(Membership.ofVoters(A, B)));
+        voter.hear(A, append(1, 0, 0, 3));
+        voter.tell(new Input.PeerUnreachable(A));
+        voter.hear(A, append(1, 3, 1, 0));
+        voter.pass(5000);
+        voter.tell(new Input.WakeUp());
+
+        var restored = Bench.blank(A);
+        restored.tell(new Input.Bootstrap(Membership.ofVoters(B).withLearner(A)));
+        voter.tell(new Input.PeerReachable(A));
+        voter.pass(5000);
+        voter.tell(new Input.WakeUp());
+        Bench.talk(Map.of(A, restored, B, voter), 100);
+
+        assertThat(voter.raft.isServing()).isTrue();
+    }
+
+    @Test
+    void aPrimaryThatIsHeardBeforeItIsReportedReachableKeepsItsRole() {
+        var group = Map.of(A, Bench.primary(), B, Bench.secondary(B), C, Bench.secondary(C));
+        var voters = List.of(group.get(B), group.get(C));
+        for (var voter : voters) {
+            voter.tell(new Input.PeerUnreachable(A));
+            voter.hear(A, append(1, 0, 0, 1));
+            voter.tell(new Input.PeerReachable(A));
+            assertThat(voter.status().primary()).contains(A);
+            voter.pass(5000);
+            voter.tell(new Input.WakeUp());
+        }
+        Bench.talk(group, 100);
+
+        assertThat(group.values()).allMatch(replica -> replica.state.term().equals(term(1)));
+        assertThat(voters).allMatch(voter -> voter.raft.wakeAtNanos() == Long.MAX_VALUE);
     }
 
     @Test

@@ -16,8 +16,16 @@ public record GroupStatus(boolean settled, Map<NodeId, Peer> peers) {
      * @param reachable whether the primary's failure detector considers the peer reachable
      * @param needsSnapshot whether the peer needs a snapshot of the store
      * @param caughtUp whether the peer is reachable, has the newest membership, and lags little enough to be promoted
+     * @param reconnected whether the peer has reconnected and has acknowledged nothing since, so that {@code match} may
+     *     be out of date. Always false in a report from release 0.3.0
      */
-    public record Peer(LogIndex match, boolean reachable, boolean needsSnapshot, boolean caughtUp) {}
+    public record Peer(
+            LogIndex match, boolean reachable, boolean needsSnapshot, boolean caughtUp, boolean reconnected) {
+        /** Whether the peer has acknowledged entries in this term, and has done so since it last reconnected. */
+        public boolean hasAcknowledged() {
+            return match.isAfter(LogIndex.ZERO) && !reconnected;
+        }
+    }
 
     public GroupStatus {
         peers = Map.copyOf(peers);

@@ -166,9 +166,9 @@ final class PrimaryRole {
                 var peer = peers.get(node);
                 boolean needsSnapshot = peer != null && peer.mode == Progress.Mode.SNAPSHOT;
                 boolean reachable = !raft.unreachable.contains(node);
-                members.put(
-                        node,
-                        new GroupStatus.Peer(matchOf(node), reachable, needsSnapshot, reachable && isCaughtUp(node)));
+                boolean caughtUp = reachable && isCaughtUp(node);
+                boolean reconnected = peer != null && peer.mayHaveLostData;
+                members.put(node, new GroupStatus.Peer(matchOf(node), reachable, needsSnapshot, caughtUp, reconnected));
             }
         }
         return new GroupStatus(raft.rules.changeMayBegin(log.membershipIndex(), termStart, raft.commit()), members);

@@ -238,7 +238,7 @@ class CorruptionRecoveryTest {
         var progress = new HashMap<NodeId, GroupStatus.Peer>();
         members.without(N2)
                 .all()
-                .forEach(node -> progress.put(node, new GroupStatus.Peer(LAST, true, false, caughtUp)));
+                .forEach(node -> progress.put(node, new GroupStatus.Peer(LAST, true, false, caughtUp, false)));
         return new PartitionReport(
                 PARTITION, N2, TERM, serving, false, settled, null, LAST, LAST, members, progress, Epoch.ZERO);
     }

@@ -68,7 +68,7 @@ final class FakeNodeAgents extends NodeAgentClient {
         var peers = new HashMap<NodeId, GroupStatus.Peer>();
         members.all().stream()
                 .filter(member -> !member.equals(now.primary()))
-                .forEach(member -> peers.put(member, new GroupStatus.Peer(now.last(), true, false, true)));
+                .forEach(member -> peers.put(member, new GroupStatus.Peer(now.last(), true, false, true, false)));
         reports(new PartitionReport(
                 now.partition(),
                 now.primary(),

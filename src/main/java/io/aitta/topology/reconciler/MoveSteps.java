@@ -139,7 +139,7 @@ public final class MoveSteps {
         } else if (!peer.caughtUp()) {
             return Optional.of(new Next.Wait("catching up"));
         }
-        return report.hasMajorityOf(members.promoted(to))
+        return report.hasWorkingMajorityOf(members.promoted(to))
                 ? tell(new ReplicaCommand.Promote(report.partition(), report.primary(), report.term(), to))
                 : Optional.of(NO_MAJORITY);
     }
@@ -166,7 +166,7 @@ public final class MoveSteps {
     /**
      * Whether the old replica may be removed now. If it has a successor, the successor must be working
      * ({@link PartitionReport#isWorking}). Otherwise all remaining voters must be working, unless an administrator
-     * requested the removal, or the old replica is a learner or is not working itself.
+     * requested the removal, or the old replica is a learner or is unavailable.
      */
     private static boolean mayBeRemoved(Move move, PartitionReport report) {
         if (move.to().isPresent()) {
@@ -176,7 +176,7 @@ public final class MoveSteps {
                 || report.membership().isLearner(move.from().orElseThrow())
                 || report.membership().without(move.from().orElseThrow()).voters().stream()
                         .allMatch(report::isWorking)
-                || !report.isWorking(move.from().orElseThrow());
+                || report.isUnavailable(move.from().orElseThrow());
     }
 
     /**
@@ -184,7 +184,7 @@ public final class MoveSteps {
      * a majority.
      */
     private static boolean blocksMajority(NodeId from, PartitionReport report) {
-        return !report.isWorking(from) && !report.hasMajority();
+        return report.isUnavailable(from) && !report.hasMajority();
     }
 
     /**
@@ -204,16 +204,14 @@ public final class MoveSteps {
     }
 
     /**
-     * Whether a node can take over as primary now: it is a voter other than the primary, can be reached, and lacks only
+     * Whether a node can take over as primary now: it is a voter other than the primary, is working, and lacks only
      * a few entries.
      */
     static boolean canTakeOver(NodeId node, PartitionReport report) {
         GroupStatus.Peer peer = report.peers().get(node);
         return report.membership().isVoter(node)
                 && peer != null
-                && peer.reachable()
-                && !peer.needsSnapshot()
-                && LogIndex.ZERO.compareTo(peer.match()) < 0
+                && report.isWorking(node)
                 && peer.match().plus(CLOSE_ENTRIES).compareTo(report.last()) >= 0;
     }
 
@@ -223,7 +221,7 @@ public final class MoveSteps {
      */
     static Next remove(NodeId member, PartitionReport report) {
         Membership left = report.membership().without(member);
-        return report.hasMajorityOf(left)
+        return report.hasWorkingMajorityOf(left)
                 ? new Next.Tell(new ReplicaCommand.Remove(report.partition(), report.primary(), report.term(), member))
                 : NO_MAJORITY;
     }

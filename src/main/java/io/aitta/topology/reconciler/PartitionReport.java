@@ -83,18 +83,29 @@ public record PartitionReport(
         return member.equals(primary) || peer != null && peer.reachable();
     }
 
-    /** Whether the member can append log entries now: it is the primary, or it can be reached and needs no snapshot. */
+    /** Whether the member is known to be unable to append log entries: it is unreachable, or needs a snapshot. */
+    boolean isUnavailable(NodeId member) {
+        Peer peer = peers.get(member);
+        return !isReachable(member) || peer != null && peer.needsSnapshot();
+    }
+
+    /**
+     * Whether the member is known to append log entries. A member that has not responded yet is neither working nor
+     * {@linkplain #isUnavailable unavailable}: its node is reachable, but its replica may not exist or run.
+     */
     boolean isWorking(NodeId member) {
         Peer peer = peers.get(member);
-        return member.equals(primary) || peer != null && peer.reachable() && !peer.needsSnapshot();
+        return member.equals(primary) || peer != null && peer.hasAcknowledged() && !isUnavailable(member);
     }
 
-    /** Whether the working voters are a majority. */
+    /** Whether a majority of the voters are working, or may still respond. */
     public boolean hasMajority() {
-        return hasMajorityOf(membership);
+        long unavailable =
+                membership.voters().stream().filter(this::isUnavailable).count();
+        return membership.voters().size() - unavailable >= membership.majority();
     }
 
-    boolean hasMajorityOf(Membership members) {
+    boolean hasWorkingMajorityOf(Membership members) {
         return members.voters().stream().filter(this::isWorking).count() >= members.majority();
     }
 }

@@ -455,8 +455,8 @@ class CheckServiceTest {
                 new LogIndex(100),
                 Membership.ofVoters(new NodeId("n001"), new NodeId("n002"), new NodeId("n003")),
                 Map.of(
-                        new NodeId("n002"), new GroupStatus.Peer(new LogIndex(100), false, false, false),
-                        new NodeId("n003"), new GroupStatus.Peer(new LogIndex(100), false, false, false)),
+                        new NodeId("n002"), new GroupStatus.Peer(new LogIndex(100), false, false, false, false),
+                        new NodeId("n003"), new GroupStatus.Peer(new LogIndex(100), false, false, false, false)),
                 Epoch.ZERO));
         finds(
                 CheckVerdict.CHECK_VERDICT_CRITICAL,

@@ -199,8 +199,8 @@ class ReplicaServiceTest {
                 false,
                 null,
                 Map.of(
-                        N2, new Peer(new LogIndex(99), true, false, true),
-                        N3, new Peer(new LogIndex(0), true, true, false)));
+                        N2, new Peer(new LogIndex(99), true, false, true, false),
+                        N3, new Peer(new LogIndex(0), true, true, false, false)));
         assertThat(receiving()).containsExactly(false, false, true);
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 0));
         assertThat(receiving()).as("one without any entry lacks everything").containsExactly(false, true, true);
@@ -224,8 +224,8 @@ class ReplicaServiceTest {
                 false,
                 null,
                 Map.of(
-                        N2, new Peer(new LogIndex(100), true, false, true),
-                        N3, new Peer(new LogIndex(90), false, false, false)));
+                        N2, new Peer(new LogIndex(100), true, false, true, false),
+                        N3, new Peer(new LogIndex(90), false, false, false, false)));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         assertThat(migration().getMessage()).isEqualTo("waiting for a majority");
     }
@@ -241,7 +241,7 @@ class ReplicaServiceTest {
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_WAITING);
         assertThat(migration().getMessage()).isEmpty();
 
-        group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(0), true, true, false)));
+        group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(0), true, true, false, false)));
         holds("n004", replica(Role.ROLE_LEARNER, 7, 0).setReceivedBytes(300).setSnapshotBytes(1_000));
         var receiving = migration();
         assertThat(receiving.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
@@ -256,16 +256,16 @@ class ReplicaServiceTest {
                         + " or its log has an error");
 
         nodes.replicas.clear();
-        group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(60), true, false, false)));
+        group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(60), true, false, false, false)));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_CATCHING_UP);
         assertThat(migration().getPercent()).isEqualTo(60);
         assertThat(migration().getLag()).isEqualTo(40);
-        group(N1, three.withLearner(N4), false, N4, Map.of(N4, new Peer(new LogIndex(99), false, false, false)));
+        group(N1, three.withLearner(N4), false, N4, Map.of(N4, new Peer(new LogIndex(99), false, false, false, false)));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN);
         assertThat(migration().getMessage()).isEqualTo("node n004 does not respond");
 
         var four = Membership.ofVoters(N1, N2, N3, N4);
-        group(N1, four, true, null, Map.of(N4, new Peer(new LogIndex(100), true, false, false)));
+        group(N1, four, true, null, Map.of(N4, new Peer(new LogIndex(100), true, false, false, false)));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER);
         assertThat(migration().getPercent()).isEqualTo(100);
         group(N4, four, false, null, Map.of());
@@ -442,13 +442,13 @@ class ReplicaServiceTest {
     void aPartitionWhosePrimaryHasAMajorityIsNotRecovered() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
         holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
-        var lost = new Peer(new LogIndex(90), false, false, false);
+        var lost = new Peer(new LogIndex(90), false, false, false, false);
         var group = Membership.ofVoters(N1, N2, N3).withLearner(N4);
         var request = RecoverPartitionRequest.newBuilder()
                 .setTable("users")
                 .setAcceptLoss(true)
                 .build();
-        group(N1, group, false, null, Map.of(N2, new Peer(new LogIndex(100), true, false, true), N3, lost, N4, lost));
+        group(N1, group, false, null, Map.of(N2, new Peer(new LogIndex(100), true, false, true, false), N3, lost, N4, lost));
         assertThat(rejection(() -> replicas.recoverPartition(request, soon())).reason())
                 .isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);
         group(N1, group, false, null, Map.of(N2, lost, N3, lost, N4, lost));

@@ -115,7 +115,7 @@ final class Groups {
         boolean reachable = !unreachable.contains(node);
         boolean isClose = reachable && !needsSnapshot.contains(node) && !lagging.contains(node);
         LogIndex match = needsSnapshot.contains(node) ? LogIndex.ZERO : isClose ? LAST : new LogIndex(500);
-        return new GroupStatus.Peer(match, reachable, needsSnapshot.contains(node), isClose);
+        return new GroupStatus.Peer(match, reachable, needsSnapshot.contains(node), isClose, false);
     }
 
     static List<NodeId> ids(String... nodes) {

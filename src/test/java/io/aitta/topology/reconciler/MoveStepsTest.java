@@ -161,7 +161,7 @@ class MoveStepsTest {
         @Test
         void aDistantLearnerNeedNotCatchUpToEndItsMove() {
             var learners = new Membership(List.of(id("n1")), List.of(id("n4")));
-            var behind = Map.of(id("n4"), new GroupStatus.Peer(new LogIndex(5), true, false, false));
+            var behind = Map.of(id("n4"), new GroupStatus.Peer(new LogIndex(5), true, false, false, false));
             var last = new LogIndex(5_000);
             var report = new PartitionReport(
                     P, id("n1"), TERM, true, false, true, null, last, last, learners, behind, Epoch.ZERO);

@@ -104,7 +104,12 @@ public sealed interface TopologyCommand {
     /** Reports that the last step of these moves is done. Unknown moves are ignored. */
     record EndMoves(List<MoveEnd> ends, long nowMillis) implements TopologyCommand {}
 
-    record MoveEnd(long id, Move.Outcome outcome, String message) {}
+    /** @param keepsNewVoter whether the move has failed without a rollback: the old and the new voter both stay */
+    record MoveEnd(long id, Move.Outcome outcome, String message, boolean keepsNewVoter) {
+        public MoveEnd(long id, Move.Outcome outcome, String message) {
+            this(id, outcome, message, false);
+        }
+    }
 
     /**
      * Sets the preferred primary of each listed partition. If any of the named replicas is not a voter, nothing

@@ -160,7 +160,9 @@ final class MoveDriver {
     private void step(Move move, PartitionReport report, ReconcileContext now) {
         MoveSteps.Next next = MoveSteps.next(move, report);
         if (next.equals(MoveSteps.NO_MAJORITY)) {
-            next = withoutLostVoter(report, now).orElse(next);
+            next = withoutLostVoter(report, now)
+                    .or(() -> yieldToRepair(move, report, now.times()))
+                    .orElse(next);
         }
         if (next instanceof MoveSteps.Next.End over) {
             ends.add(explained(move, over.end(), now.times()));
@@ -188,6 +190,25 @@ final class MoveDriver {
                         now.topology().node(voter).filter(NodeInfo::lost).isPresent())
                 .findFirst()
                 .map(voter -> MoveSteps.remove(voter, report));
+    }
+
+    /**
+     * Ends a move whose last step, the removal of a voter, waits for another voter that is due for repair; empty if
+     * there is no such voter. A partition has one move at a time, so the move and the repair would wait for each other.
+     * All voters stay, because the majority needs each working voter. The planner then repairs the partition.
+     */
+    private static Optional<MoveSteps.Next> yieldToRepair(Move move, PartitionReport report, NodeUptimes times) {
+        var members = report.membership();
+        // With a working majority, only the removal of a voter can lack a majority. Without one, no repair can begin.
+        if (!report.hasWorkingMajorityOf(members)) {
+            return Optional.empty();
+        }
+        boolean hasNewVoter = move.to().filter(members::isVoter).isPresent();
+        return members.voters().stream()
+                .filter(voter -> !report.isReachable(voter) && times.lost().contains(voter))
+                .findFirst()
+                .map(voter -> unreachableReason(voter) + ", and the majority needs all other voters")
+                .map(why -> new MoveSteps.Next.End(new MoveEnd(move.id(), Outcome.FAILED, why, hasNewVoter)));
     }
 
     /** Marks a cancelled move as failed if the orchestrator itself cancelled it. */

@@ -31,6 +31,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 
 /**
  * Rules for the beginning, the progress and the end of moves. An admin command that breaks them is rejected. A planned
@@ -366,7 +367,10 @@ final class MoveRules {
             if (!isDone) {
                 restoreReplicasWanted(topology, next, move);
             }
-            next.update(move.partition(), partition -> move.ended(partition, isDone))
+            UnaryOperator<PartitionInfo> ended = partition -> end.keepsNewVoter()
+                    ? partition.withRole(ReplicaInfo.voter(move.to().orElseThrow()))
+                    : move.ended(partition, isDone);
+            next.update(move.partition(), ended)
                     .end(move, end.outcome(), end.message(), command.nowMillis())
                     .describe("%s", Descriptions.ended(end));
         }

@@ -80,21 +80,12 @@ public sealed interface Input {
     record ChangeMembership(Change change) implements Input {}
 
     /**
-     * The majority is permanently lost: make {@code survivors}, which include this replica, the whole group, and start
-     * an election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if
-     * the survivors are exactly the current voters.
+     * The majority is permanently lost: make this replica the whole group, and start an election. Entries that only
+     * other replicas had are lost. Declined if this replica has no data, or is the only voter already.
      *
      * @param after the new recovery epoch is later than that of this term too
      */
-    record Recover(List<NodeId> survivors, Term after) implements Input {
-        public Recover {
-            survivors = List.copyOf(survivors);
-        }
-
-        public Recover(List<NodeId> survivors) {
-            this(survivors, Term.ZERO);
-        }
-    }
+    record Recover(Term after) implements Input {}
 
     /**
      * Response to {@link Effect.ReadLog}; {@code entries} may be fewer than asked, and empty if they could not be read.

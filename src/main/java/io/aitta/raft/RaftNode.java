@@ -173,7 +173,7 @@ public final class RaftNode {
         } else if (input instanceof Input.Forked forked) {
             election.forked(forked.isFavorite(), nowNanos);
         } else if (input instanceof Input.Recover recover) {
-            recover(recover.survivors(), recover.after(), ready, nowNanos);
+            recover(recover.after(), ready, nowNanos);
         } else if (input instanceof Input.SnapshotReady snapshot) {
             snapshotReady(snapshot, ready, nowNanos);
         } else if (input instanceof Input.StoreFlushed flushed) {
@@ -300,8 +300,8 @@ public final class RaftNode {
     // ---- messages from peers ------------------------------------------------------------------------------------
 
     private void receive(NodeId from, PeerMessage message, Ready ready, long now) {
-        // Messages of an earlier recovery epoch are ignored, except for replies to pre-votes: the survivors whose votes
-        // this replica needs may not know the new recovery epoch yet.
+        // Messages of an earlier recovery epoch are ignored, except for replies to pre-votes: this replica may need the
+        // vote of a replica whose disk was restored to a time before the recovery.
         if (message.term().isOfEarlierRecoveryEpochThan(state.term())
                 && !(message instanceof PeerMessage.PreVoteReply)) {
             return;
@@ -581,27 +581,22 @@ public final class RaftNode {
     }
 
     /**
-     * Forces the membership to the survivors, by appending an entry in a new term that can have no other primary. An
+     * Forces the membership to this replica, by appending an entry in a new term that can have no other primary. An
      * election follows in the next term, once this replica's lease promise has expired. It does not matter whether the
      * other nodes are reachable: the topology has dropped their replicas, so they will delete them.
      */
-    private void recover(List<NodeId> survivors, Term after, Ready ready, long now) {
-        var membership = state.membership();
-        // A learner's snapshot may predate the entry that added it.
-        boolean areKnown =
-                survivors.stream().allMatch(node -> node.equals(self) ? !state.isBlank() : membership.contains(node));
-        if (!survivors.contains(self) || !areKnown) {
-            ready.decline(
-                    Effect.Reason.NOT_A_MEMBER,
-                    "the survivors " + survivors + " must be some of " + membership.all() + ", with " + self);
-        } else if (Set.copyOf(survivors).equals(Set.copyOf(membership.voters()))) {
-            ready.decline(Effect.Reason.ALREADY_RECOVERED, "the survivors " + survivors + " are the voters already");
+    private void recover(Term after, Ready ready, long now) {
+        // The membership need not name this replica: a learner's snapshot may predate the entry that added it.
+        if (state.isBlank()) {
+            ready.decline(Effect.Reason.NOT_A_MEMBER, self + " has no data of the group");
+        } else if (state.membership().voters().equals(List.of(self))) {
+            ready.decline(Effect.Reason.ALREADY_RECOVERED, self + " is the only voter already");
         } else {
             becomeSecondary(Optional.empty());
             election.scheduleAt(now);
             var term = (after.isNewerThan(state.term()) ? after : state.term())
                     .inNextRecoveryEpoch(state.log().lastTerm());
-            var forced = new Command.ChangeMembership(new Membership(survivors, List.of()));
+            var forced = new Command.ChangeMembership(Membership.ofVoters(self));
             ready.events().add(ballot(term, Optional.of(self)));
             ready.events()
                     .add(new BinlogEvent.Appended(

@@ -12,7 +12,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 
 /** A partition with its replicas. */
 public final class PartitionInfo extends RecordView<PartitionRecord> {
@@ -102,7 +101,7 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return message().getReplicasWanted();
     }
 
-    /** Whether the partition is in forced recovery: its Raft group does not yet consist of the survivors alone. */
+    /** Whether the partition is in forced recovery: its Raft group does not yet consist of the survivor alone. */
     public boolean recovering() {
         return record.getRecovering();
     }
@@ -233,15 +232,11 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
     }
 
     /**
-     * Returns a copy that is in forced recovery: it has only the replicas on {@code survivors}, all as voters. The Raft
+     * Returns a copy that is in forced recovery: it has only the replica on {@code survivor}, as a voter. The Raft
      * group does not have this membership until the reconciler forces it. The partition cannot be bootstrapped again.
      */
-    public PartitionInfo recovering(Set<NodeId> survivors) {
-        var left = replicas.stream()
-                .map(ReplicaInfo::node)
-                .filter(survivors::contains)
-                .map(ReplicaInfo::voter)
-                .toList();
+    public PartitionInfo recovering(NodeId survivor) {
+        var left = List.of(ReplicaInfo.voter(survivor));
         return placed(record.toBuilder().setRecovering(true).clearKeepsLearners(), left, List.of(), primary());
     }
 

@@ -150,6 +150,7 @@ class BadInputTest {
                 wrong("partition describe users", "aitta partition describe: missing PARTITION"),
                 wrong("partition describe users x", "'x' is not an int"),
                 wrong("partition describe users 257", "'257' is not 0 to 255 or 'coordinator'"),
+                wrong("partition recover users 3 --unsafe --survivor n1 --survivor n2", "only once"),
                 wrong("partition recover users 3", "would be lost forever; add --unsafe if that is what you want"),
                 wrong("migrate", "aitta migrate: missing TABLE; the arguments are TABLE PARTITION FROM TO;"),
                 wrong("migrate users 3 n1", "aitta migrate: missing TO; the arguments are TABLE PARTITION FROM TO;"),

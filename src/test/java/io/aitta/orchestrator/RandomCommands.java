@@ -169,6 +169,7 @@ final class RandomCommands {
                 .map(held -> held.replicas().stream()
                         .map(ReplicaInfo::node)
                         .filter(node -> random.nextInt(3) == 0)
+                        .limit(1)
                         .toList())
                 .orElse(List.of());
         Set<NodeId> up = random.nextInt(4) == 0 ? up() : Set.copyOf(survivors);

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.NodeId;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -37,7 +38,7 @@ class ForcedRecoveryTest {
         survivor.tell(new Input.PeerUnreachable(B));
         // Its promise to the old primary is over.
         survivor.pass(2_000);
-        survivor.tell(new Input.Recover(List.of(C)));
+        survivor.tell(new Input.Recover(Term.ZERO));
         survivor.tell(new Input.WakeUp());
         assertThat(survivor.status().commitIndex()).isEqualTo(index(5));
     }
@@ -221,10 +222,25 @@ class ForcedRecoveryTest {
         }
         leads.pass(2_000);
         more.pass(2_000);
-        leads.tell(new Input.Recover(List.of(A, B)));
+        replayRecoveryWithB(leads);
         leads.tell(new Input.WakeUp());
         Bench.talk(Map.of(A, leads, B, more), 100);
         assertThat(more.effects).last().isEqualTo(new Effect.FetchSnapshot(A));
+    }
+
+    /**
+     * Restarts A with the binlog that release 0.3.0 wrote for the survivors A and B. A then needs a voter of the earlier
+     * recovery epoch to commit, as it also does if B was added after a recovery, and then had its disk restored.
+     */
+    private static void replayRecoveryWithB(Bench replica) {
+        var term = term(1).inNextRecoveryEpoch(term(1));
+        var forced = new Command.ChangeMembership(Membership.ofVoters(A, B));
+        var entry = new Entry(replica.state.log().lastIndex().next(), term, forced);
+        replica.persisted.add(new BinlogEvent.BallotCast(term, Optional.of(A), Bench.LEASE_NANOS));
+        replica.persisted.add(new BinlogEvent.Appended(List.of(entry)));
+        var commit = replica.status().commitIndex();
+        replica.restart(commit, replica.state.log().termAt(commit), FIVE);
+        replica.pass(2_000);
     }
 
     private static void expectProgress(Bench leads, Bench more) {
@@ -316,7 +332,7 @@ class ForcedRecoveryTest {
         }
         first.pass(2_000);
         second.pass(2_000);
-        first.tell(new Input.Recover(List.of(A, B)));
+        replayRecoveryWithB(first);
         first.tell(new Input.WakeUp());
         Bench.talk(Map.of(A, first, B, second), 100);
         assertThat(first.status().commitIndex()).isEqualTo(index(10));
@@ -343,7 +359,7 @@ class ForcedRecoveryTest {
     @Test
     void aSurvivorWaitsUntilTheLeaseThatItHasPromisedIsOver() {
         var promised = Bench.secondary(C);
-        promised.tell(new Input.Recover(List.of(C)));
+        promised.tell(new Input.Recover(Term.ZERO));
         promised.tell(new Input.WakeUp());
         assertThat(promised.raft.isServing()).isFalse();
         promised.pass(promised.wakesIn());
@@ -355,7 +371,7 @@ class ForcedRecoveryTest {
     @Test
     void aLearnerMaySurviveEvenIfItsSnapshotDoesNotNameItYet() {
         var learner = Bench.joined(D);
-        learner.tell(new Input.Recover(List.of(D)));
+        learner.tell(new Input.Recover(Term.ZERO));
         assertThat(learner.state.membership()).isEqualTo(Membership.ofVoters(D));
     }
 }

@@ -577,7 +577,7 @@ class RaftNodeTest {
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
         bench.pass(2_000);
-        bench.tell(new Input.Recover(List.of(C)));
+        bench.tell(new Input.Recover(Term.ZERO));
         bench.tell(new Input.WakeUp());
         assertThat(bench.status().role()).isEqualTo(Status.Role.PRIMARY);
         assertThat(bench.status().membership()).isEqualTo(Membership.ofVoters(C));
@@ -588,44 +588,43 @@ class RaftNodeTest {
     }
 
     @Test
-    void oneOfTwoSurvivorsPerformsTheForcedRecoveryForBoth() {
-        var five = Membership.ofVoters(A, B, C, D, new NodeId("e"));
-        var bench = Bench.blank(A);
-        bench.tell(new Input.Bootstrap(five));
-        five.voters().stream().skip(2).forEach(node -> bench.tell(new Input.PeerUnreachable(node)));
-        bench.tell(new Input.Recover(List.of(A, B)));
+    void aRecoveryCompletesIfTheSurvivorsLogHasRemovedTheOtherLiveVoter() {
+        // Found by seed 6010727, when B could be a second survivor.
+        var bench = Bench.primary();
+        bench.tell(new Input.ChangeMembership(new Input.Change.Remove(B)));
+        bench.tell(new Input.PeerUnreachable(C));
+        bench.tell(new Input.Recover(Term.ZERO));
         bench.tell(new Input.WakeUp());
+        assertThat(bench.raft.isServing()).isTrue();
+        assertThat(bench.status().membership()).isEqualTo(Membership.ofVoters(A));
+    }
 
-        var other = Bench.blank(B);
-        other.tell(new Input.Bootstrap(five));
-        other.hear(A, bench.last(PeerMessage.PreVote.class, B).orElseThrow());
-        bench.hear(B, other.last(PeerMessage.PreVoteReply.class, A).orElseThrow());
-        other.hear(A, bench.last(PeerMessage.RequestVote.class, B).orElseThrow());
-        bench.hear(B, other.last(PeerMessage.VoteReply.class, A).orElseThrow());
+    @Test
+    void aVoterWhoseDiskWasRestoredToBeforeTheRecoveryHelpsToElectTheSurvivor() {
+        var bench = Bench.blank(A);
+        bench.tell(new Input.Bootstrap(Membership.ofVoters(A, B), Term.firstOfRecoveryEpoch(1)));
+        var restored = Bench.blank(B);
+        restored.tell(new Input.Bootstrap(Bench.ABC));
+        bench.tell(new Input.WakeUp());
+        Bench.talk(Map.of(A, bench, B, restored), 100);
         assertThat(bench.status().role()).isEqualTo(Status.Role.PRIMARY);
-        other.hear(A, bench.last(PeerMessage.Append.class, B).orElseThrow());
-        assertThat(other.state.term()).isEqualTo(bench.state.term());
+        assertThat(restored.state.term()).isEqualTo(bench.state.term());
     }
 
     @Test
     void aRecoveryContinuesIfALostNodeIsBackAndIsNotRepeated() {
         // The topology has dropped the other replicas, so their nodes will remove them.
         var bench = Bench.secondary(C);
-        bench.tell(new Input.Recover(List.of(C)));
+        bench.tell(new Input.Recover(Term.ZERO));
         assertThat(bench.state.membership()).isEqualTo(Membership.ofVoters(C));
         var term = bench.state.term();
-        assertThat(declined(bench, new Input.Recover(List.of(C)))).isEqualTo(Effect.Reason.ALREADY_RECOVERED);
+        assertThat(declined(bench, new Input.Recover(Term.ZERO))).isEqualTo(Effect.Reason.ALREADY_RECOVERED);
         assertThat(bench.state.term()).isEqualTo(term);
     }
 
     @Test
-    void aForcedRecoveryIsDeclinedUnlessTheSurvivorsAreMembersAndIncludeTheNode() {
-        var bench = Bench.secondary(C);
-        bench.tell(new Input.PeerUnreachable(A));
-        bench.tell(new Input.PeerUnreachable(B));
-        assertThat(declined(bench, new Input.Recover(List.of(B)))).isEqualTo(Effect.Reason.NOT_A_MEMBER);
-        assertThat(declined(bench, new Input.Recover(List.of(C, D)))).isEqualTo(Effect.Reason.NOT_A_MEMBER);
-        assertThat(declined(Bench.blank(C), new Input.Recover(List.of(C)))).isEqualTo(Effect.Reason.NOT_A_MEMBER);
+    void aReplicaWithoutDataDeclinesAForcedRecovery() {
+        assertThat(declined(Bench.blank(C), new Input.Recover(Term.ZERO))).isEqualTo(Effect.Reason.NOT_A_MEMBER);
     }
 
     @Test
@@ -634,7 +633,7 @@ class RaftNodeTest {
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
         bench.pass(2_000);
-        bench.tell(new Input.Recover(List.of(C)));
+        bench.tell(new Input.Recover(Term.ZERO));
         bench.tell(new Input.WakeUp());
         var before = bench.state.term();
         bench.sent.clear();

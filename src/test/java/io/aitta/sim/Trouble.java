@@ -2,6 +2,7 @@ package io.aitta.sim;
 
 import io.aitta.common.NodeId;
 import io.aitta.raft.Input;
+import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -224,27 +225,26 @@ final class Trouble {
         Collections.shuffle(voters, new Random(world.random.nextLong()));
         int tooFew = world.lastCommitted().majority() - 2;
         int spared = tooFew > 0 ? world.random.nextInt(tooFew + 1) : 0;
-        var survivors = new ArrayList<>(voters.subList(0, spared));
-        survivors.add(primary.id);
         var lost = List.copyOf(voters.subList(spared, voters.size()));
-        world.trace("%s survive, %s are lost", survivors, lost);
+        world.trace("%s is the survivor, %s are lost", primary.id, lost);
         lost.forEach(node -> world.lose(world.replica(node)));
         if (world.random.nextBoolean()) {
             primary.crash(true);
             world.restartSoon(primary);
         }
-        recoverByForce(primary, survivors);
-        int returning = Math.min(lost.size(), tooFew + 1);
+        recoverByForce(primary);
+        // The recovery drops the spared voters too. Together with the returning voters, they must remain a minority.
+        int returning = Math.min(lost.size(), tooFew + 1 - spared);
         lost.subList(0, world.random.nextInt(returning + 1))
                 .forEach(node -> world.scheduler.after(
                         world.random.nextLong(2000 * Plan.MS), () -> returnFromTheDead(world.replica(node))));
     }
 
-    private void recoverByForce(SimReplica survivor, List<NodeId> survivors) {
+    private void recoverByForce(SimReplica survivor) {
         world.scheduler.after(25 * Plan.MS, () -> {
             if (world.hasLostMajority()) {
-                survivor.tell(new Input.Recover(survivors));
-                recoverByForce(survivor, survivors);
+                survivor.tell(new Input.Recover(Term.ZERO));
+                recoverByForce(survivor);
             }
         });
     }

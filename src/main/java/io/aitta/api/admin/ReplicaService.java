@@ -314,16 +314,16 @@ record ReplicaService(
 
     CompletionStage<ChangeResponse> recoverPartition(RecoverPartitionRequest request, Call call) {
         commands.check(request);
-        var survivors = request.getSurvivorsList().stream().map(NodeId::new).toList();
+        var named = request.getSurvivorsList().stream().map(NodeId::new).findFirst();
         PartitionInfo partition = partition(view.current(), messages, request.getTable(), request.getPartition());
         return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(reports -> {
             requireNoWorkingPrimary(partition, reports);
             var command = request.toBuilder().clearSurvivors();
             // Without a survivor, the orchestrator replaces a coordinator.
             if (!partition.id().isCoordinator()
-                    || !survivors.isEmpty()
+                    || named.isPresent()
                     || bestSurvivor(partition, reports).isPresent()) {
-                checkedSurvivors(survivors, partition, reports).forEach(node -> command.addSurvivors(node.value()));
+                command.addSurvivors(checkedSurvivor(named, partition, reports).value());
             }
             return commands.change(command.build(), call);
         });
@@ -355,46 +355,30 @@ record ReplicaService(
     }
 
     /**
-     * Returns the replicas to recover from, after checking that they have data: a recovery discards the data of all
-     * other replicas. Several survivors must have equal logs, because the first survivor that starts the new recovery
-     * epoch can win the election, whatever the other survivors have stored.
+     * Returns the replica to recover from, after checking that it has data: a recovery discards the data of all other
+     * replicas.
      *
-     * @param named the survivors that the administrator has named; if empty, the best replica is chosen
+     * @param named the survivor that the administrator has named; if empty, the best replica is chosen
      */
-    private static List<NodeId> checkedSurvivors(
-            List<NodeId> named, PartitionInfo partition, LiveStateCollector.Reports reports) {
+    private static NodeId checkedSurvivor(
+            Optional<NodeId> named, PartitionInfo partition, LiveStateCollector.Reports reports) {
         NodeId best = bestSurvivor(partition, reports)
                 .orElseThrow(() -> ApiException.of(
                         ErrorReason.NODE_NOT_UP,
                         "none of the nodes that hold a readable replica of this partition responds"));
-        for (NodeId node : named) {
-            // The orchestrator rejects nodes that hold no replica or are not up, with its own reasons.
-            if (partition.isHeldBy(node)
-                    && reports.isUp(node)
-                    && reports.replica(partition.id(), node)
-                            .filter(ReplicaService::hasData)
-                            .isEmpty()) {
-                throw ApiException.of(
-                        ErrorReason.NOT_A_REPLICA,
-                        "node " + node + " reports no readable data of this partition; node " + best
-                                + " has the newest log");
-            }
-        }
-        if (haveDifferentLogs(named, partition, reports)) {
+        NodeId node = named.orElse(best);
+        // The orchestrator rejects a node that holds no replica or is not up, with its own reasons.
+        if (partition.isHeldBy(node)
+                && reports.isUp(node)
+                && reports.replica(partition.id(), node)
+                        .filter(ReplicaService::hasData)
+                        .isEmpty()) {
             throw ApiException.of(
-                    ErrorReason.BAD_OPTION,
-                    "the named survivors have different logs, and an older log could replace a newer one; name only"
-                            + " one survivor, or none to continue with node " + best + ", which has the newest log");
+                    ErrorReason.NOT_A_REPLICA,
+                    "node " + node + " reports no readable data of this partition; node " + best
+                            + " has the newest log");
         }
-        return named.isEmpty() ? List.of(best) : named;
-    }
-
-    private static boolean haveDifferentLogs(
-            List<NodeId> nodes, PartitionInfo partition, LiveStateCollector.Reports reports) {
-        var ends = nodes.stream()
-                .flatMap(node -> reports.replica(partition.id(), node).stream())
-                .map(report -> List.of(report.getLastTerm(), report.getState().getLogIndex()));
-        return ends.distinct().count() > 1;
+        return node;
     }
 
     /** Whether a replica has usable data. It does not if it has failed, or is still waiting for its first snapshot. */

@@ -139,7 +139,7 @@ final class PartitionCommand extends CommandGroup {
     @Command(
             name = "recover",
             description = {
-                "Recovers a partition from the surviving replicas after its majority is lost for good.",
+                "Recovers a partition from one surviving replica after its majority is lost for good.",
                 "UNSAFE: writes that only the lost replicas had are lost forever, even if they were "
                         + "acknowledged. If one of these nodes may come back with its disk, wait for it: a majority is "
                         + "enough, and EVENTUAL reads still work. Lost replicas that come back later are deleted.",
@@ -160,9 +160,8 @@ final class PartitionCommand extends CommandGroup {
         @Option(
                 names = "--survivor",
                 paramLabel = "NODE",
-                description = "A node whose replica survives. Can be repeated for replicas with equal logs"
-                        + " (default: the one with the longest log).")
-        private List<String> survivors = List.of();
+                description = "The node from whose replica all others are rebuilt (default: the longest log).")
+        private Optional<String> survivor = Optional.empty();
 
         @Option(names = "--yes-i-accept-loss", description = "Do not ask for confirmations; for scripts.")
         private boolean accepted;
@@ -179,7 +178,7 @@ final class PartitionCommand extends CommandGroup {
             if (!accepted) {
                 io().err().print(PartitionCommand.text(describePartition(table, partition)));
                 warning.ifPresent(this::warn);
-                String who = survivors.isEmpty() ? defaultSurvivor() : String.join(" and ", survivors);
+                String who = survivor.orElseGet(this::defaultSurvivor);
                 confirm(
                         name + " would continue with only " + who + ". Are the other replicas lost for good?",
                         "yes",
@@ -189,15 +188,15 @@ final class PartitionCommand extends CommandGroup {
             var request = RecoverPartitionRequest.newBuilder()
                     .setTable(table)
                     .setPartition(partition)
-                    .addAllSurvivors(survivors)
+                    .addAllSurvivors(survivor.stream().toList())
                     .setAcceptLoss(true);
             var response = admin().recoverPartition(request.build());
             if (accepted) {
                 warning.ifPresent(this::warn);
             }
             return printChange(
-                    "partition " + name + " continues with the survivors"
-                            + (partition == PartitionId.COORDINATOR ? ", or empty if there were none" : ""),
+                    "partition " + name + " continues with the survivor"
+                            + (partition == PartitionId.COORDINATOR ? ", or empty if there was none" : ""),
                     response);
         }
 

@@ -722,8 +722,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private Effect<BinlogEvent, BinlogState> perform(Perform perform, BinlogState state) {
         var adminCommand = perform.adminCommand();
         var status = raft.status(local.nowNanos());
-        boolean isForSurvivors = adminCommand instanceof ReplicaCommand.Recover;
-        if (!isForSurvivors
+        boolean isForSurvivor = adminCommand instanceof ReplicaCommand.Recover;
+        if (!isForSurvivor
                 && (status.role() != Status.Role.PRIMARY || !status.term().equals(adminCommand.term()))) {
             perform.response()
                     .complete(Optional.of(new Declined(
@@ -768,7 +768,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             return new Input.TransferPrimary(Optional.of(transfer.target()));
         }
         if (adminCommand instanceof ReplicaCommand.Recover recover) {
-            return new Input.Recover(recover.survivors(), recover.term());
+            return new Input.Recover(recover.term());
         }
         throw new IllegalArgumentException("no input: " + adminCommand);
     }

@@ -258,7 +258,8 @@ public final class MoveSteps {
                     || isRemovedBy(remove, move, partition)
                     || move != null && isLost;
         } else if (command instanceof ReplicaCommand.Recover recover) {
-            return partition.recovering() && partition.voters().equals(recover.survivors());
+            // Release 0.3.0 may send the command to several survivors. Each would become a group of its own.
+            return partition.recovering() && partition.voters().equals(List.of(recover.primary()));
         }
         return true;
     }

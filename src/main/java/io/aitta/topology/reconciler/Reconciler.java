@@ -256,8 +256,9 @@ public final class Reconciler {
     }
 
     /**
-     * Sends recovery commands to the survivors of each partition in forced recovery, until the partition's primary
-     * reports that the survivors are the only voters. Returns the partitions for which this is the case.
+     * Sends recovery commands to the survivor of each partition in forced recovery, until the partition's primary
+     * reports the voters that the topology lists. Returns the partitions for which this is the case. A recovery that
+     * release 0.3.0 has begun with several survivors gets no commands: the administrator must repeat it with one.
      */
     private List<PartitionId> recover(ReconcileContext now) {
         var done = new ArrayList<PartitionId>();
@@ -266,18 +267,15 @@ public final class Reconciler {
                 continue;
             }
             PartitionReport report = now.report(partition.id());
-            List<NodeId> survivors = partition.voters();
+            List<NodeId> voters = partition.voters();
             if (report != null
                     && report.serving()
                     && report.settled()
-                    && Set.copyOf(report.membership().voters()).equals(Set.copyOf(survivors))) {
+                    && Set.copyOf(report.membership().voters()).equals(Set.copyOf(voters))) {
                 done.add(partition.id());
-            } else {
+            } else if (voters.size() == 1 && times.isUp(voters.get(0))) {
                 Term after = termToExceed(now.topology(), partition.id());
-                survivors.stream()
-                        .filter(times::isUp)
-                        .forEach(survivor ->
-                                now.submit(new ReplicaCommand.Recover(partition.id(), survivor, after, survivors)));
+                now.submit(ReplicaCommand.Recover.of(partition.id(), voters.get(0), after));
             }
         }
         return done;

@@ -33,10 +33,15 @@ public sealed interface ReplicaCommand {
     record SlowDown(PartitionId partition, NodeId primary, Term term, NodeId learner) implements ReplicaCommand {}
 
     /**
-     * Force recovery of the partition, because its majority is permanently lost. {@code primary} is one of the
-     * survivors. It makes {@code survivors} the whole group, and starts an election. The new recovery epoch is later
-     * than that of {@code term}. Data that only the lost replicas had is lost.
+     * Force recovery of the partition, because its majority is permanently lost. {@code primary} is the
+     * survivor. It makes itself the whole group, and starts an election. The new recovery epoch is later than that of
+     * {@code term}. Data that only other replicas had is lost.
+     *
+     * @param survivors only for release 0.3.0, whose nodes compare the list with the voters in their topology
      */
-    record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors)
-            implements ReplicaCommand {}
+    record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors) implements ReplicaCommand {
+        public static Recover of(PartitionId partition, NodeId survivor, Term term) {
+            return new Recover(partition, survivor, term, List.of(survivor));
+        }
+    }
 }

@@ -240,7 +240,7 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
      */
     private static PartitionInfo kept(PartitionInfo partition, Source source, Survivors survivors) {
         if (!source.isComplete() || partition.voters().stream().noneMatch(survivors.ends()::containsKey)) {
-            return onlyOn(source.node(), partition);
+            return partition.recovering(source.node());
         }
         PartitionInfo kept = partition;
         for (ReplicaInfo replica : partition.replicas()) {
@@ -296,18 +296,13 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
                 .filter(id -> slots.containsKey(id) && slots.get(id).contains(partition.slots()));
     }
 
-    private static PartitionInfo onlyOn(NodeId node, PartitionInfo partition) {
-        return (partition.isHeldBy(node) ? partition : partition.with(ReplicaInfo.voter(node)))
-                .recovering(Set.of(node));
-    }
-
     /**
      * Places a partition without a surviving replica on {@link #LOST}. The partition gets a term above 0, because a
      * child without a term would count as an unfinished split, which keeps its parent from moving.
      */
     private static PartitionInfo lost(PartitionInfo partition) {
         var term = new Term(Math.max(1, partition.term().value()));
-        return onlyOn(LOST, partition).withRecovering(false).withPrimary(new Primary(term, LOST));
+        return partition.recovering(LOST).withRecovering(false).withPrimary(new Primary(term, LOST));
     }
 
     private static NodeInfo placeholder(String clusterId) {

@@ -19,6 +19,7 @@ import io.aitta.topology.TopologyCommand.PrimaryReport;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -108,19 +109,14 @@ final class PrimaryRules {
     }
 
     /**
-     * Starts the forced recovery of a partition. The request must name the survivors here. If the client named none,
+     * Starts the forced recovery of a partition. The request must name the survivor here. If the client named none,
      * the node that received the request has already chosen one, by comparing the replicas' logs.
      */
     private static TopologyBuilder recover(Topology topology, RecoverPartitionRequest recover, ByAdmin now) {
-        List<NodeId> named = namedSurvivors(topology, recover);
+        Optional<NodeId> named = namedSurvivor(topology, recover);
         PartitionInfo partition = Validation.partition(topology, recover.getTable(), recover.getPartition());
         if (partition.id().isCoordinator() && named.isEmpty()) {
             return CoordinatorRules.replace(topology, partition, now);
-        }
-        for (NodeId survivor : named) {
-            Validation.node(topology, survivor);
-            Validation.requireReplica(partition, survivor);
-            Validation.requireUp(survivor, now.up());
         }
         List<NodeId> holders =
                 partition.replicas().stream().map(ReplicaInfo::node).toList();
@@ -129,6 +125,10 @@ final class PrimaryRules {
                 ErrorReason.NOT_A_REPLICA,
                 Validation.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
                         + namesOfUp(holders, now.up()));
+        NodeId survivor = named.orElseThrow();
+        Validation.node(topology, survivor);
+        Validation.requireReplica(partition, survivor);
+        Validation.requireUp(survivor, now.up());
         // The learner of a move in progress may or may not have become a voter. Recovery is allowed if the group has
         // lost its majority in either case.
         var voters = new LinkedHashSet<>(partition.voters());
@@ -136,42 +136,46 @@ final class PrimaryRules {
         if (move != null && move.role() == ReplicaInfo.Role.VOTER) {
             move.to().ifPresent(voters::add);
         }
+        // Release 0.3.0 may have begun a recovery with several survivors, which this release does not continue.
+        boolean hasSeveralSurvivors =
+                partition.recovering() && partition.voters().size() > 1;
         Validation.rejectIf(
-                MoveRules.isMajority(partition.voters(), now.up()) && MoveRules.isMajority(voters, now.up()),
+                !hasSeveralSurvivors
+                        && MoveRules.isMajority(partition.voters(), now.up())
+                        && MoveRules.isMajority(voters, now.up()),
                 ErrorReason.RECOVERY_NOT_NEEDED,
                 Validation.name(partition.id()) + " has a majority of voters that are up ("
                         + namesOfUp(partition.voters(), now.up()) + " of " + Validation.names(partition.voters())
                         + ") and needs no recovery");
-        // The survivors keep their order of preference.
-        List<NodeId> survivors = holders.stream().filter(named::contains).toList();
         var next = topology.toBuilder()
                 .put(Validation.table(topology, recover.getTable()).afterRecovery());
         if (move != null) {
             MoveRules.restoreReplicasWanted(topology, next, move);
-            String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
+            String why = "the partition was recovered with " + survivor + " alone";
             next.end(move, Move.Outcome.FAILED, why, now.nowMillis());
         }
-        // During a split, both halves are recovered. The survivors may not have applied the split yet, in which case
+        // During a split, both halves are recovered. The survivor may not have applied the split yet, in which case
         // the child gets its members from the recovered parent.
         Stream.of(partition.id(), topology.splitting().get(partition.id()))
                 .filter(Objects::nonNull)
-                .forEach(id -> next.update(id, lost -> lost.recovering(Set.copyOf(survivors)))
+                .forEach(id -> next.update(id, lost -> lost.recovering(survivor))
                         .describe(
-                                "%s continues with %s alone: data that only its other replicas had is lost",
-                                Descriptions.of(id), Descriptions.nodes(survivors)));
+                                "%s continues with node %s alone: data that only its other replicas had is lost",
+                                Descriptions.of(id), survivor));
         return next;
     }
 
-    private static List<NodeId> namedSurvivors(Topology topology, RecoverPartitionRequest recover) {
+    private static Optional<NodeId> namedSurvivor(Topology topology, RecoverPartitionRequest recover) {
         Validation.checkPartition(recover.getTable(), recover.getPartition());
         var named = recover.getSurvivorsList().stream()
                 .map(survivor -> Validation.nodeId(topology, "survivors", survivor))
-                .toList();
+                .findFirst();
         Validation.rejectField(
-                named.size() > TopologyState.MAX_REPLICAS || Set.copyOf(named).size() < named.size(),
+                recover.getSurvivorsCount() > 1,
                 ErrorReason.BAD_OPTION,
                 "survivors",
-                "name each surviving replica once, or none to choose the one with the most complete log");
+                "name one survivor, or none to choose the replica with the most complete log; the other replicas are"
+                        + " rebuilt from the survivor");
         Validation.rejectField(
                 !recover.getAcceptLoss(),
                 ErrorReason.BAD_OPTION,

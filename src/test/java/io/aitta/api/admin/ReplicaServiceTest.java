@@ -419,23 +419,14 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void severalSurvivorsMustHaveEqualLogs() {
-        var request = RecoverPartitionRequest.newBuilder()
-                .setTable("users")
-                .addAllSurvivors(List.of("n002", "n003"))
-                .setAcceptLoss(true)
-                .build();
-        holds("n003", replica(Role.ROLE_SECONDARY, 7, 95));
-        for (var older : List.of(replica(Role.ROLE_SECONDARY, 7, 94), replica(Role.ROLE_SECONDARY, 6, 95))) {
-            holds("n002", older);
-            var rejected = rejection(() -> replicas.recoverPartition(request, soon()));
-            assertThat(rejected.reason()).isEqualTo(ErrorReason.BAD_OPTION);
-            assertThat(rejected).hasMessageContaining("node n003, which has the newest log");
-        }
-        assertThat(submitted).isEmpty();
+    void severalSurvivorsAreRejectedBeforeAnOlderOrchestratorCanAcceptThem() {
         holds("n002", replica(Role.ROLE_SECONDARY, 7, 95));
-        done(replicas.recoverPartition(request, soon()));
-        assertThat(submitted).containsExactly(AdminRequests.recoverPartition("users", 0, List.of(N2, N3)));
+        holds("n003", replica(Role.ROLE_SECONDARY, 7, 95));
+        var both = AdminRequests.recoverPartition("users", 0, List.of(N2, N3));
+        assertThat(rejection(() -> replicas.recoverPartition(both, soon()))).hasMessageContaining("name one survivor");
+        var one = AdminRequests.recoverPartition("users", 0, List.of(N3));
+        done(replicas.recoverPartition(one, soon()));
+        assertThat(submitted).containsExactly(one);
     }
 
     @Test

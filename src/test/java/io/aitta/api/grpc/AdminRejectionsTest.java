@@ -297,7 +297,7 @@ class AdminRejectionsTest {
                                 .setAcceptLoss(true),
                         "BAD_OPTION",
                         "survivors",
-                        "each surviving replica once"),
+                        "name one survivor"),
                 no(
                         RecoverPartitionRequest.newBuilder()
                                 .setTable("default")

@@ -455,13 +455,13 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(proxy.received(RecoverPartitionRequest.class)).isEmpty();
 
         var done = shell.atTerminal("yes", "users/3").run(words);
-        done.prints("partition users/3 continues with the survivors, epoch 2\n");
+        done.prints("partition users/3 continues with the survivor, epoch 2\n");
         assertThat(done.err())
                 .contains("n1    secondary  ok         7        812      812    0")
                 .contains("users/3 would continue with only the replica with the longest log.")
                 .contains("Type yes to continue: ", "Type users/3 to continue: ");
         shell.run("partition", "recover", "users", "3", "--unsafe", "--survivor", "n1", "--yes-i-accept-loss")
-                .prints("partition users/3 continues with the survivors, epoch 2\n");
+                .prints("partition users/3 continues with the survivor, epoch 2\n");
         var last = (RecoverPartitionRequest)
                 proxy.received(RecoverPartitionRequest.class).get(1).request();
         assertThat(last.getAcceptLoss()).isTrue();

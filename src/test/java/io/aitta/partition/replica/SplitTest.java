@@ -16,7 +16,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -113,7 +112,7 @@ class SplitTest {
                 .as("its majority may return")
                 .isFalse();
         table = table.stream()
-                .map(partition -> partition.recovering(Set.of(N3)))
+                .map(partition -> partition.recovering(N3))
                 .toList();
         announce(n3);
 
@@ -147,7 +146,7 @@ class SplitTest {
 
     private void recoverRootOnN3() {
         announce(n3);
-        n3.replicas.get(ROOT).decide(new Input.Recover(List.of(N3)));
+        n3.replicas.get(ROOT).decide(new Input.Recover(Term.ZERO));
         n3.await(
                 "it has split",
                 () -> n3.replicas.get(ROOT).slots().equals(table.get(0).slots()));

@@ -269,10 +269,10 @@ final class GroupModel {
             return;
         }
         if (command instanceof ReplicaCommand.Recover recover) {
-            if (log.lastIndex > 0 && !Set.copyOf(recover.survivors()).equals(Set.copyOf(log.members.voters()))) {
+            if (log.lastIndex > 0 && !log.members.voters().equals(List.of(recover.primary()))) {
                 run.leads.remove(partition);
                 log.term = log.term.inNextRecoveryEpoch(log.lastTerm);
-                log.members = new Membership(recover.survivors(), List.of());
+                log.members = Membership.ofVoters(recover.primary());
                 log.append();
             }
         } else if (run.leads.getOrDefault(partition, false) && log.term.equals(command.term())) {

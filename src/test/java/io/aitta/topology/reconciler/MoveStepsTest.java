@@ -303,8 +303,8 @@ class MoveStepsTest {
         }
 
         @Test
-        void aRecoveryIsAllowedOnlyWhileInProgressAndForItsOwnSurvivors() {
-            var survivors = List.of(id("n1"), id("n2"));
+        void aRecoveryIsAllowedOnlyWhileInProgressAndForItsOnlySurvivor() {
+            var survivors = List.of(id("n2"));
             var recover = new ReplicaCommand.Recover(P, id("n2"), TERM, survivors);
             PartitionInfo calm = PartitionInfo.bootstrapped(P, survivors);
             assertThat(MoveSteps.allows(topology(calm, Moves.NONE), recover)).isFalse();
@@ -312,6 +312,9 @@ class MoveStepsTest {
                     .isTrue();
             PartitionInfo others = PartitionInfo.bootstrapped(P, List.of(id("n2"), id("n3")));
             assertThat(MoveSteps.allows(topology(others.withRecovering(true), Moves.NONE), recover))
+                    .isFalse();
+            var ofEarlierRelease = new ReplicaCommand.Recover(P, id("n2"), TERM, others.voters());
+            assertThat(MoveSteps.allows(topology(others.withRecovering(true), Moves.NONE), ofEarlierRelease))
                     .isFalse();
         }
 

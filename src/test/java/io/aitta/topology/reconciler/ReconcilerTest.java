@@ -622,14 +622,19 @@ class ReconcilerTest {
     }
 
     @Test
-    void survivorsGetRecoveryCommandsUntilTheyAreTheGroup() {
-        partitions.set(0, partition(0, "n1", "n2").withRecovering(true));
-        report(group(id(0), "n1", "n2", "n3").primary("n1").notServing());
-        var survivors = ids("n1", "n2");
+    void theSurvivorGetsRecoveryCommandsUntilItIsTheGroup() {
+        partitions.set(0, partition(0, "n1").withRecovering(true));
+        report(group(id(0), "n1", "n2", "n3").notServing());
         assertThat(decide().commands())
-                .containsExactly(
-                        new ReplicaCommand.Recover(id(0), node("n1"), Term.ZERO, survivors),
-                        new ReplicaCommand.Recover(id(0), node("n2"), Term.ZERO, survivors));
+                .containsExactly(new ReplicaCommand.Recover(id(0), node("n1"), Term.ZERO, ids("n1")));
+        report(group(id(0), "n1"));
+        assertThat(decide().writes()).containsExactly(new TopologyCommand.ReportRecovered(List.of(id(0))));
+    }
+
+    @Test
+    void aRecoveryOfAnEarlierReleaseWithSeveralSurvivorsGetsNoCommandsButMayComplete() {
+        partitions.set(0, partition(0, "n1", "n2").withRecovering(true));
+        assertThat(decide().commands()).isEmpty();
         report(group(id(0), "n2", "n1"));
         assertThat(decide().writes()).containsExactly(new TopologyCommand.ReportRecovered(List.of(id(0))));
     }

@@ -460,8 +460,29 @@ class MoveRulesTest {
                 .isOne();
     }
 
+    /** The log of one survivor may have removed the other, and the recovery then never ended. Found by seed 6010727. */
     @Test
-    void aPartitionWithoutAMajorityContinuesWithTheSurvivors() {
+    void aRecoveryWithSeveralSurvivorsIsRejected() {
+        cluster.accept(migrate(0, "n1", "n4"));
+        var rejected = cluster.rejected(recover(List.of("n3", "n4"), cluster.upBut("n1", "n2")));
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.BAD_OPTION);
+        assertThat(rejected.message()).contains("name one survivor");
+    }
+
+    @Test
+    void aRecoveryThatAnEarlierReleaseBeganWithSeveralSurvivorsCanBeRepeatedWithOne() {
+        var id = cluster.id("default", 0);
+        var begun = cluster.topology().toBuilder()
+                .update(id, partition -> partition.without(id("n1")).withRecovering(true))
+                .build();
+        assertThat(TopologyState.decide(begun, recover(List.of("n3"), cluster.upBut("n1"))))
+                .isInstanceOfSatisfying(Decision.Changed.class, changed -> assertThat(
+                                changed.next().partition(id).orElseThrow().voters())
+                        .containsExactly(id("n3")));
+    }
+
+    @Test
+    void aPartitionWithoutAMajorityContinuesWithTheSurvivor() {
         cluster.accept(migrate(0, "n1", "n4"));
         Set<NodeId> up = cluster.upBut("n1", "n2");
         assertThat(reason(recover(List.of("n3"), cluster.upBut("n1")))).isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);

@@ -298,7 +298,7 @@ class TopologyStateTest {
         PartitionId first = topology.table("default").orElseThrow().partition(0);
         accept(reports(report(first, 7, "n2")));
         PartitionInfo known = topology.partition(first).orElseThrow();
-        for (PartitionInfo left : List.of(known.without(id("n2")), known.recovering(Set.of(id("n1"))))) {
+        for (PartitionInfo left : List.of(known.without(id("n2")), known.recovering(id("n1")))) {
             assertThat(left.primary()).isEmpty();
             assertThat(left.term()).isEqualTo(new Term(7));
             assertThat(left.with(ReplicaInfo.learner(id("n9")))

@@ -16,7 +16,7 @@ import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
 import io.aitta.topology.TopologyCommand.PrimaryReport;
-import java.util.LinkedHashSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Rules for primaries: reports of new ones, preferred ones, and recovery when a majority is lost. */
 final class PrimaryRules {
@@ -129,24 +130,16 @@ final class PrimaryRules {
         Validation.node(topology, survivor);
         Validation.requireReplica(partition, survivor);
         Validation.requireUp(survivor, now.up());
-        // The learner of a move in progress may or may not have become a voter. Recovery is allowed if the group has
-        // lost its majority in either case.
-        var voters = new LinkedHashSet<>(partition.voters());
         Move move = topology.moves().byPartition().get(partition.id());
-        if (move != null && move.role() == ReplicaInfo.Role.VOTER) {
-            move.to().ifPresent(voters::add);
-        }
         // Release 0.3.0 may have begun a recovery with several survivors, which this release does not continue.
         boolean hasSeveralSurvivors =
                 partition.recovering() && partition.voters().size() > 1;
         Validation.rejectIf(
-                !hasSeveralSurvivors
-                        && MoveRules.isMajority(partition.voters(), now.up())
-                        && MoveRules.isMajority(voters, now.up()),
+                !hasSeveralSurvivors && isMajorityUp(partition, move, now.up()),
                 ErrorReason.RECOVERY_NOT_NEEDED,
                 Validation.name(partition.id()) + " has a majority of voters that are up ("
                         + namesOfUp(partition.voters(), now.up()) + " of " + Validation.names(partition.voters())
-                        + ") and needs no recovery");
+                        + ") and needs no recovery; if one of these voters has no data, stop its node first");
         var next = topology.toBuilder()
                 .put(Validation.table(topology, recover.getTable()).afterRecovery());
         if (move != null) {
@@ -163,6 +156,21 @@ final class PrimaryRules {
                                 "%s continues with node %s alone: data that only its other replicas had is lost",
                                 Descriptions.of(id), survivor));
         return next;
+    }
+
+    /** Whether a majority of the voters is up, whichever steps of the move in progress the Raft group has taken. */
+    private static boolean isMajorityUp(PartitionInfo partition, @Nullable Move move, Set<NodeId> up) {
+        if (move == null) {
+            return MoveRules.isMajority(partition.voters(), up);
+        }
+        var before = new HashSet<>(partition.voters());
+        var promoted = new HashSet<>(before);
+        move.to().filter(to -> move.role() == ReplicaInfo.Role.VOTER).ifPresent(promoted::add);
+        var done = new HashSet<>(promoted);
+        move.from().ifPresent(done::remove);
+        var rolledBack = new HashSet<>(before);
+        move.to().filter(to -> move.cancelling()).ifPresent(rolledBack::remove);
+        return Stream.of(before, promoted, done, rolledBack).allMatch(voters -> MoveRules.isMajority(voters, up));
     }
 
     private static Optional<NodeId> namedSurvivor(Topology topology, RecoverPartitionRequest recover) {

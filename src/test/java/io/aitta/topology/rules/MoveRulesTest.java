@@ -460,6 +460,14 @@ class MoveRulesTest {
                 .isOne();
     }
 
+    /** The group may have removed n1 just after n2 died. Found by seed 8100210. */
+    @Test
+    void aVoterThatAMoveRemovesDoesNotMakeAMajorityThatPreventsARecovery() {
+        cluster.accept(moveReplica("default", 0, Optional.of(id("n1")), Optional.empty(), false, OptionalLong.empty()));
+        assertThat(reason(recover(List.of("n3"), cluster.upBut("n1")))).isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);
+        cluster.accept(recover(List.of("n3"), cluster.upBut("n2")));
+    }
+
     /** The log of one survivor may have removed the other, and the recovery then never ended. Found by seed 6010727. */
     @Test
     void aRecoveryWithSeveralSurvivorsIsRejected() {

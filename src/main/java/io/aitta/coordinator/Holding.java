@@ -1,11 +1,10 @@
 package io.aitta.coordinator;
 
-import io.aitta.common.RecoveryEpochs;
-import io.aitta.coordinator.WantedRows.Read;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.coordinator.Participant.Outage;
 import io.aitta.coordinator.TurnMessage.ReadRows;
@@ -337,7 +336,8 @@ final class Holding {
 
     /** The recovery epoch in which the partition has granted all locks of this turn. */
     long grantEpoch() {
-        return RecoveryEpochs.ofRevision(requireNonNull(grant, "no lock is granted").getRevision());
+        return RecoveryEpochs.ofRevision(
+                requireNonNull(grant, "no lock is granted").getRevision());
     }
 
     long lockIndex() {

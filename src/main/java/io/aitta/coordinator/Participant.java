@@ -173,8 +173,6 @@ final class Participant {
         return true;
     }
 
-    
-
     private static boolean asksForLocks(Step step) {
         return step.getKeysCount() > 0 || step.hasAll() || step.getWatchedCount() > 0 || step.getSessionsCount() > 0;
     }

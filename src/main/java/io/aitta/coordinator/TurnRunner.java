@@ -115,9 +115,9 @@ final class TurnRunner {
         var guessed = meter(metered.batch().over(new TurnReader(rows, guesses)));
         guessed.allow(new MeteredRows.Allowance(0, maxNanos, true));
         if (timeLimit.watch().tryBegin(operation.operation())) {
- Trials.run(operation.operation(), guessed, entry.revision(), clock);
- timeLimit.watch().end();
- }
+            Trials.run(operation.operation(), guessed, entry.revision(), clock);
+            timeLimit.watch().end();
+        }
         claim.reduceTo(claimedBefore);
     }
 

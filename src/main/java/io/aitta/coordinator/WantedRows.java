@@ -48,7 +48,10 @@ final class WantedRows {
     /** The rows of one request. The response covers at least the first key or, without keys, a part of the first range. */
     record Read(List<ByteString> keys, List<Range> ranges) {
         RowsRequest toRequest(TurnNumber turn, long recoveryEpoch) {
-            var request = RowsRequest.newBuilder().setTurn(turn).setRecoveryEpoch(recoveryEpoch).addAllKeys(keys);
+            var request = RowsRequest.newBuilder()
+                    .setTurn(turn)
+                    .setRecoveryEpoch(recoveryEpoch)
+                    .addAllKeys(keys);
             for (var range : ranges) {
                 request.addRanges(RowsRequest.Range.newBuilder()
                         .setFrom(range.from)

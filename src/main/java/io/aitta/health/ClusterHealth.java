@@ -91,7 +91,9 @@ public interface ClusterHealth {
     default boolean isStuck(NodeId node, PartitionId partition) {
         var fault = faultOf(node);
         return fault.isPresent()
-                && fault.get().stuck().stream().map(Fault.StuckReplica::partition).anyMatch(partition::equals);
+                && fault.get().stuck().stream()
+                        .map(Fault.StuckReplica::partition)
+                        .anyMatch(partition::equals);
     }
 
     default boolean isStopping(NodeId node) {

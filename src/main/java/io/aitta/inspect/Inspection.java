@@ -53,8 +53,8 @@ public final class Inspection {
     }
 
     private static boolean matches(Optional<String> wanted, Optional<PartitionId> partition) {
-        Predicate<PartitionId> isIt = id ->
-                List.of(id.label(), id.table() + "/" + id.partition()).contains(wanted.orElseThrow());
+        Predicate<PartitionId> isIt =
+                id -> List.of(id.label(), id.table() + "/" + id.partition()).contains(wanted.orElseThrow());
         return wanted.isEmpty() || partition.filter(isIt).isPresent();
     }
 

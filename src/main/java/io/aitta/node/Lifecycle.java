@@ -106,8 +106,9 @@ final class Lifecycle implements AutoCloseable {
         var actors = Objects.requireNonNull(system);
         Runnable check = () -> fault.get()
                 .filter(found -> found.kind() == Fault.Kind.REPLICA_STUCK)
-                .ifPresent(found -> end.complete(new End.Stuck("the node has stopped without closing its files, because "
-                        + found.message() + ". No data is lost: start the node in a new process")));
+                .ifPresent(
+                        found -> end.complete(new End.Stuck("the node has stopped without closing its files, because "
+                                + found.message() + ". No data is lost: start the node in a new process")));
         CoordinatedShutdown.get(actors)
                 .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "look for stuck replicas", () -> {
                     actors.scheduler().scheduleWithFixedDelay(STUCK_POLL, STUCK_POLL, check, actors.executionContext());

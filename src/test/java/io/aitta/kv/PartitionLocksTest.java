@@ -367,7 +367,8 @@ class PartitionLocksTest {
         step(lock(1, "a"));
         forceRecovery();
 
-        step(lock(2).setWrites(setting(1, "a", "new", 9).mergeFrom(setting(1, "b", "new", 9).build())));
+        step(lock(2).setWrites(setting(1, "a", "new", 9)
+                .mergeFrom(setting(1, "b", "new", 9).build())));
 
         assertThat(state.values()).isEmpty();
         assertThat(evaluator.holdsLocks()).isFalse();

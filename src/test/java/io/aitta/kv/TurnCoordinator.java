@@ -4,12 +4,12 @@ import static io.aitta.kv.TurnWorld.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.coordinator.Coordinator;
 import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.StoredWriteSets;
 import io.aitta.coordinator.TurnMessage;
 import io.aitta.coordinator.WaitingAttempt;
-import io.aitta.common.RecoveryEpochs;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.TurnPartition.Reply;
 import io.aitta.kv.rows.EffectsCodec;

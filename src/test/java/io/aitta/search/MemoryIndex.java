@@ -44,7 +44,8 @@ public final class MemoryIndex {
         try {
             try (var writer = new IndexWriter(directory, config)) {
                 for (ByteString key : redis.state.values().keySet()) {
-                    if (schema.covers(key) && sources.read(all, key, redis.nowMillis, bytes -> {}) instanceof Source.Values values) {
+                    if (schema.covers(key)
+                            && sources.read(all, key, redis.nowMillis, bytes -> {}) instanceof Source.Values values) {
                         writer.addDocument(
                                 DocumentMapper.map(schema, key, all.get(key).orElseThrow(), values));
                     }

@@ -108,9 +108,7 @@ final class NodeRemoveCommand extends AdminCliCommand.ForNode {
                     .append(partitions.stream()
                             .limit(MAX_NAMED)
                             .map(partition -> PartitionId.label(partition.getTable(), partition.getPartition())
-                                    + (partition.getPartition() == PartitionId.COORDINATOR
-                                            ? " (without keys)"
-                                            : ""))
+                                    + (partition.getPartition() == PartitionId.COORDINATOR ? " (without keys)" : ""))
                             .collect(Collectors.joining(", ")));
             if (partitions.size() > MAX_NAMED) {
                 text.append(" and ").append(partitions.size() - MAX_NAMED).append(" more");

@@ -106,7 +106,8 @@ final class PartitionCommand extends CommandGroup {
 
     static String text(DescribePartitionResponse response) {
         Partition partition = response.getPartition();
-        return PartitionId.label(partition.getTable(), partition.getPartition()) + ": " + Text.label(partition.getState())
+        return PartitionId.label(partition.getTable(), partition.getPartition()) + ": "
+                + Text.label(partition.getState())
                 + ", term "
                 + partition.getTerm() + ", " + partition.getReplicasWanted() + " voters wanted, epoch "
                 + response.getEpoch() + "\n\n" + TopologyReport.replicas(partition)

@@ -76,7 +76,9 @@ final class SlowLogCommand extends AdminCliCommand {
                 .column("TIME", one -> Instant.ofEpochMilli(one.getWallTimeMillis()))
                 .column("NODE", SlowRequest::getNode)
                 .column("OPERATION", SlowRequest::getOperation)
-                .column("TABLE", one -> one.getTable() + (one.hasPartition() ? "/" + PartitionId.label(one.getPartition()) : ""))
+                .column(
+                        "TABLE",
+                        one -> one.getTable() + (one.hasPartition() ? "/" + PartitionId.label(one.getPartition()) : ""))
                 .column("KEY", SlowRequest::getKey)
                 .column("MS", one -> millis(one.getMillis()))
                 .column("QUEUE", stage(WriteStages::getQueueMillis))

@@ -30,8 +30,6 @@ public record TimeLimit(long nanos, LongSupplier clock, RequestWatch watch) {
         this(nanos, clock, RequestWatch.NONE);
     }
 
-    
-
     /** The extra time of a script that has changed this many different rows, in nanoseconds. */
     public long earnedNanos(long rows) {
         return nanos / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);

@@ -139,8 +139,9 @@ public final class LocalReplicas {
                 .filter(group ->
                         group.isVoter(self) && group.majority() < group.voters().size())
                 .anyMatch(group -> group.voters().stream()
-                                .filter(node ->
-                                        !node.equals(self) && health.isConnected(node, replica.id()) && !health.isStopping(node))
+                                .filter(node -> !node.equals(self)
+                                        && health.isConnected(node, replica.id())
+                                        && !health.isStopping(node))
                                 .count()
                         == group.majority() - 1);
     }

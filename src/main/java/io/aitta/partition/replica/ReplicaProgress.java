@@ -89,7 +89,10 @@ public final class ReplicaProgress {
      * snapshot, has no open binlog, is stuck or has a hung disk. In those cases it cannot tell whether it is missing any.
      */
     public boolean getsNewEntries() {
-        return isInGroup(raft()) && !awaitsSnapshot && stalls.stall().isEmpty() && !stalls.stuck().contains(id);
+        return isInGroup(raft())
+                && !awaitsSnapshot
+                && stalls.stall().isEmpty()
+                && !stalls.stuck().contains(id);
     }
 
     private static boolean isInGroup(@Nullable Status now) {

@@ -158,11 +158,14 @@ final class TurnProposer implements Proposer {
 
     private void launch(Coordinator sender, WaitingAttempt attempt) {
         transport.threads().execute(() -> {
-            long nanos = local.resources().stalls().stuck().watch(local.id(), node.limits().executionTime().toNanos(), () -> {
-long beginNanos = System.nanoTime();
-attempt.run(transport);
-return System.nanoTime() - beginNanos;
-});
+            long nanos = local.resources()
+                    .stalls()
+                    .stuck()
+                    .watch(local.id(), node.limits().executionTime().toNanos(), () -> {
+                        long beginNanos = System.nanoTime();
+                        attempt.run(transport);
+                        return System.nanoTime() - beginNanos;
+                    });
             resume(sender, () -> local.load().worked(nanos));
         });
     }

@@ -240,7 +240,10 @@ public final class PartitionRouter implements PartitionAccess {
         // Another node may not have noticed yet that the primary is lost, and forward the batch to it.
         boolean mayVanish = isRepeatable
                 && replicaUnlessStuck(partition) == null
-                && !placements.primaryOf(partition).map(node -> isWorking(node, partition)).orElse(true);
+                && !placements
+                        .primaryOf(partition)
+                        .map(node -> isWorking(node, partition))
+                        .orElse(true);
         long now = nowNanos();
         long left = attempt.deadlineNanos() - now;
         var write =
@@ -499,7 +502,8 @@ public final class PartitionRouter implements PartitionAccess {
             return Optional.of(self);
         }
         return ReadLevel.EVENTUAL.equals(level)
-                ? firstOther(placements.nearestHoldersOf(partition, self), partition).or(() -> route(partition))
+                ? firstOther(placements.nearestHoldersOf(partition, self), partition)
+                        .or(() -> route(partition))
                 : route(partition);
     }
 

@@ -17,7 +17,8 @@ public record Definition(long id, ByteString name, Schema schema) {
     long heapBytes() {
         long bytes = (long) INDEX_BYTES + name.size();
         for (var field : schema.fields()) {
-            bytes += PART_BYTES + 2L * (field.identifier().length() + field.name().length());
+            bytes += PART_BYTES
+                    + 2L * (field.identifier().length() + field.name().length());
         }
         for (var prefix : schema.prefixes()) {
             bytes += (long) PART_BYTES + prefix.size();

@@ -103,7 +103,8 @@ final class OpenIndex implements Closeable {
         long bytes = BASE_BYTES + sourcesBytes + writer.ramBytesUsed() + directory.ramBytesUsed();
         if (reader != null) {
             for (var segment : reader.leaves()) {
-                bytes += (long) READER_FIELD_BYTES * segment.reader().getFieldInfos().size();
+                bytes += (long) READER_FIELD_BYTES
+                        * segment.reader().getFieldInfos().size();
             }
         }
         return bytes;

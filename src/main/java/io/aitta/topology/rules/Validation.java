@@ -173,7 +173,8 @@ final class Validation {
     static PartitionInfo partition(Topology topology, String name, int number) {
         int partitions = table(topology, name).partitions();
         rejectIf(
-                number == PartitionId.COORDINATOR && topology.coordinatorOf(name).isEmpty(),
+                number == PartitionId.COORDINATOR
+                        && topology.coordinatorOf(name).isEmpty(),
                 ErrorReason.PARTITION_NOT_FOUND,
                 "table '" + name + "' has no coordinator; only a split table has one");
         rejectIf(

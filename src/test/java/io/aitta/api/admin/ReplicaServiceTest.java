@@ -256,7 +256,12 @@ class ReplicaServiceTest {
                         + " or its log has an error");
 
         nodes.replicas.clear();
-        group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(60), true, false, false, false)));
+        group(
+                N1,
+                three.withLearner(N4),
+                false,
+                null,
+                Map.of(N4, new Peer(new LogIndex(60), true, false, false, false)));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_CATCHING_UP);
         assertThat(migration().getPercent()).isEqualTo(60);
         assertThat(migration().getLag()).isEqualTo(40);
@@ -439,7 +444,12 @@ class ReplicaServiceTest {
                 .setTable("users")
                 .setAcceptLoss(true)
                 .build();
-        group(N1, group, false, null, Map.of(N2, new Peer(new LogIndex(100), true, false, true, false), N3, lost, N4, lost));
+        group(
+                N1,
+                group,
+                false,
+                null,
+                Map.of(N2, new Peer(new LogIndex(100), true, false, true, false), N3, lost, N4, lost));
         assertThat(rejection(() -> replicas.recoverPartition(request, soon())).reason())
                 .isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);
         group(N1, group, false, null, Map.of(N2, lost, N3, lost, N4, lost));

@@ -204,7 +204,8 @@ class CommandsTest extends SingleNodeFixture {
         for (String word : List.of("coordinator", "256")) {
             assertThat(shell.run("partition", "describe", "t", word).out()).startsWith("t/coordinator: ");
         }
-        assertThat(shell.runLine("partition describe default coordinator").err()).contains("has no coordinator");
+        assertThat(shell.runLine("partition describe default coordinator").err())
+                .contains("has no coordinator");
         assertThat(json("table", "describe", "t").at("/partitions/1/replicas/0"))
                 .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
         var listed = (ObjectNode) json("table", "list").at("/tables/2");

@@ -111,9 +111,7 @@ class SplitTest {
         assertThat(n3.replicaContext.splits().mayStart(table.get(1).id()))
                 .as("its majority may return")
                 .isFalse();
-        table = table.stream()
-                .map(partition -> partition.recovering(N3))
-                .toList();
+        table = table.stream().map(partition -> partition.recovering(N3)).toList();
         announce(n3);
 
         awaitAllKeysOn(n3);

@@ -46,7 +46,8 @@ class StuckPrimaryTest extends LiveGroup {
             nodes.forEach(node -> assertQuarantined(write(node, LOOPS)));
             assertThat(loop.runs).hasValue(1);
             assertThat(other.health.isStuck(old.id, P)).isTrue();
-            assertThat(other.health.isConnected(old.id, new PartitionId("q", 4, 0))).isTrue();
+            assertThat(other.health.isConnected(old.id, new PartitionId("q", 4, 0)))
+                    .isTrue();
         }
         nodes.forEach(node -> node.await("the fault has ended", () -> node.health.isHealthy(old.id)));
         long index = write(old, Commands.write("incr", "n")).join().index();

@@ -29,7 +29,8 @@ class SuspendedIndexesTest {
     }
 
     private ExitsFile exitsFile() {
-        return new ExitsFile(data.resolve("search").toFile().listFiles(File::isDirectory)[0].toPath());
+        return new ExitsFile(
+                data.resolve("search").toFile().listFiles(File::isDirectory)[0].toPath());
     }
 
     private static void awaitReply(RespClient redis, String command, String part) {

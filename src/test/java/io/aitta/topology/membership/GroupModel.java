@@ -236,7 +236,9 @@ final class GroupModel {
     private PartitionReport report(Run primary, PartitionId partition) {
         Log log = logOf(primary, partition);
         var peers = new HashMap<NodeId, GroupStatus.Peer>();
-        log.members.all().forEach(node -> peers.put(node, new GroupStatus.Peer(LogIndex.ZERO, false, false, false, false)));
+        log.members
+                .all()
+                .forEach(node -> peers.put(node, new GroupStatus.Peer(LogIndex.ZERO, false, false, false, false)));
         for (Run peer : peersOf(primary, partition)) {
             Log copy = logOf(peer, partition);
             boolean isCaughtUp = copy.lastTerm.equals(log.lastTerm) && copy.members.equals(log.members);

@@ -137,7 +137,8 @@ public final class PubSubCommands {
     /** Runs while the reply is written, where an exception would close the connection. */
     private static Reply matchingNames(List<RedisReply> responses, Glob pattern) {
         try {
-            return Reply.bulks(distinctNames(responses).filter(pattern.limitedMatcher()).toList());
+            return Reply.bulks(
+                    distinctNames(responses).filter(pattern.limitedMatcher()).toList());
         } catch (RedisException tooSlow) {
             return Reply.error(Exceptions.messageOf(tooSlow));
         }

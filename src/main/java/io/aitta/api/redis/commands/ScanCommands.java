@@ -115,9 +115,8 @@ public final class ScanCommands {
 
     private static boolean hasWantedType(Row row, ScanOptions options) {
         return options.type()
-                        .map(type -> type.equalsIgnoreCase(
-                                ValueTypes.name(row.value().type())))
-                        .orElse(true);
+                .map(type -> type.equalsIgnoreCase(ValueTypes.name(row.value().type())))
+                .orElse(true);
     }
 
     /** Visits all keys of a span, from one snapshot of each partition. The visitor gets a page at a time. */

@@ -7,7 +7,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
 import io.aitta.kv.space.RequestWatch;
-import io.aitta.kv.space.TimeLimit;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisRequest;
 import java.io.IOException;
@@ -61,7 +60,6 @@ public final class StuckReplicas {
         Task(PartitionId partition, long limitNanos) {
             this.partition = partition;
             this.limitNanos = limitNanos;
-            
         }
 
         long allowedNanos() {
@@ -172,7 +170,8 @@ public final class StuckReplicas {
                     : operation.toBuilder().clearSession().build();
         }
         if (content instanceof RedisRequest redis) {
-            content = redis.toBuilder().clearSeed().clearSeedHigh().clearWatched().build();
+            content =
+                    redis.toBuilder().clearSeed().clearSeedHigh().clearWatched().build();
         }
         var hasher = Hashing.murmur3_128().newHasher();
         try {

@@ -77,7 +77,8 @@ class StuckReplicasTest {
 
     private static Operation increment(String key, int attempt) {
         var operation = Operation.newBuilder()
-                .setRedis(Commands.request(Commands.command("incr", key)).toBuilder().setSeed(attempt));
+                .setRedis(Commands.request(Commands.command("incr", key)).toBuilder()
+                        .setSeed(attempt));
         operation.getSessionBuilder().setSequence(attempt);
         return operation.build();
     }

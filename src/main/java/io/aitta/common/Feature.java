@@ -19,8 +19,8 @@ public enum Feature {
     JSON(3),
     /** Search indexes: their definitions in a partition, and the FT commands. */
     SEARCH(3),
-    /** The messages between a coordinator and its partitions that bound the attempts of a request. */
-    BOUNDED_ATTEMPTS(4);
+    /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
+    PACKED_OUTCOMES(4);
 
     private final int version;
 

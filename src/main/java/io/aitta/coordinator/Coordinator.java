@@ -46,9 +46,6 @@ public final class Coordinator {
 
     public static final long TICK_NANOS = 10_000_000;
 
-    /** How often an operation's keys, and its rows, are guessed: see {@link Attempts}. */
-    public static final int GUESSES = 3;
-
     private sealed interface State {}
 
     /** The current turn has no requests. */
@@ -64,7 +61,7 @@ public final class Coordinator {
 
     private final RowReader store;
     private final EvaluatorSettings settings;
-    private final int guesses;
+    private final Guessing guessing;
     private final Participants participants;
     private final StoredWriteSets stored;
     private final LogClock clock;
@@ -86,7 +83,6 @@ public final class Coordinator {
      * @param store reads the newest rows of the coordinator's own store
      * @param term the Raft term of this primary
      * @param partitions the table's partitions as the node knows them now; complete, and possibly stale
-     * @param guesses at least 0. A node passes {@link #GUESSES}, and a simulator also fewer, to reach last attempts often
      * @throws RowReader.Failure if the store cannot be read
      */
     public Coordinator(
@@ -95,8 +91,8 @@ public final class Coordinator {
             long term,
             EvaluatorSettings settings,
             Supplier<SlotMap> partitions,
-            int guesses) {
-        this.guesses = guesses;
+            Guessing guessing) {
+        this.guessing = guessing;
         this.store = store;
         this.settings = settings;
         var writeSets = StoredWriteSets.read(store);
@@ -132,7 +128,7 @@ public final class Coordinator {
         clock.advanceToMicros(nowMicros);
         sessions.evictUnused(clock.millis());
         var capacity = new EntryBuilder.Capacity(maxBytes, maxOperations);
-        state = new Evaluating(new Turn(requests, capacity, tail, clock, sessions, participants, settings, guesses));
+        state = new Evaluating(new Turn(requests, capacity, tail, clock, sessions, participants, settings, guessing));
     }
 
     /**

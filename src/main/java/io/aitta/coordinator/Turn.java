@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,13 +43,11 @@ final class Turn {
     /** After this long, a turn with outcomes commits instead of waiting for the rows of a further operation. */
     private static final long TARGET_NANOS = 100_000_000;
 
-    /** No further trial of the operations behind the current one begins after this time. */
-    private static final long LOOK_AHEAD_NANOS = 20_000_000;
-
-    private static final int GUESSES_AHEAD = 1_000;
-
-    /** The heap that is assumed for a guessed row, so that a trial asks for about as many rows as the turn can keep. */
-    private static final int BYTES_PER_GUESS = 256;
+    /**
+     * A turn whose operations together have missed locks this often locks the table. Otherwise a pipeline whose keys cannot be
+     * guessed would take a commit for each operation.
+     */
+    private static final int MAX_LOCK_MISSES = 8;
 
     /**
      * A complete entry.
@@ -76,7 +75,7 @@ final class Turn {
     private final SessionTable sessions;
     private final Participants participants;
     private final TimeLimit timeLimit;
-    private final int guesses;
+    private final Guessing guessing;
     private final TurnRows rows;
     private final TurnRunner runner;
     private final EntryBuilder entry;
@@ -89,6 +88,7 @@ final class Turn {
     /** How often an operation has missed a lock or a row, and was attempted again. */
     private int reruns;
 
+    private int lockMisses;
     private boolean hasLockedTable;
 
     Turn(
@@ -99,8 +99,8 @@ final class Turn {
             SessionTable sessions,
             Participants participants,
             EvaluatorSettings settings,
-            int guesses) {
-        this.guesses = guesses;
+            Guessing guessing) {
+        this.guessing = guessing;
         this.clock = clock;
         this.sessions = sessions;
         this.participants = participants;
@@ -154,7 +154,7 @@ final class Turn {
             rows.proceed(messages, attempts.guessingNanosLeft() > 0 && !rows.copy.isFull(), nanos());
             if (rows.isWaiting()) {
                 break;
-            } else if (attempts.waitsForRows() || rows.copy.isFull()) {
+            } else if (hasLockedTable || attempts.waitsForRows() || rows.copy.isFull()) {
                 rows.detach();
                 var attempt = new WaitingAttempt(source -> runner.attemptWaiting(attempts, source));
                 state = new Waiting(attempts, attempt);
@@ -185,7 +185,7 @@ final class Turn {
                 var deadlines = cursor.request().deadlines();
                 var deadline =
                         deadlines.isEmpty() ? OptionalLong.empty() : OptionalLong.of(deadlines.get(cursor.position()));
-                return new Fetching(new Attempts(operation, guesses, timeLimit, deadline));
+                return new Fetching(new Attempts(operation, guessing.tries(), timeLimit, deadline));
             }
         } while (cursor.advance());
         return new Complete();
@@ -223,27 +223,20 @@ final class Turn {
             return new Complete();
         }
         reruns++;
-        if (attempts.locksTable()) {
+        lockMisses += rows.wantsLocks() ? 1 : 0;
+        if (attempts.locksTable() || lockMisses >= MAX_LOCK_MISSES) {
             hasLockedTable = true;
             rows.needSlots(SlotRange.ALL);
         }
         if (attempts.guessingNanosLeft() > 0) {
-            // Half of the time remains for fetching what the trial has found.
-            runner.runTrial(
-                    attempts.operation, rows.copy.capacityBytes() / BYTES_PER_GUESS, attempts.guessingNanosLeft() / 2);
-            if (reruns <= guesses) {
-                lookAhead();
-            }
+            // Half of the time remains for fetching what the trials find.
+            runner.runTrials(
+                    attempts.operation,
+                    attempts.guessingNanosLeft() / 2,
+                    reruns <= MAX_LOCK_MISSES ? batch.remaining() : Stream.empty(),
+                    guessing);
         }
         return new Fetching(attempts);
-    }
-
-    /** Runs trials of the operations behind the current one, so that they share its round trip. */
-    private void lookAhead() {
-        long fromNanos = nanos();
-        batch.remaining()
-                .takeWhile(later -> !rows.hasManyKeys() && nanos() - fromNanos <= LOOK_AHEAD_NANOS)
-                .forEach(later -> runner.runTrial(later, GUESSES_AHEAD, TARGET_NANOS));
     }
 
     // ---- the end ------------------------------------------------------------------------------------------------

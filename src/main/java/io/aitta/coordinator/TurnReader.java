@@ -6,13 +6,17 @@ import com.google.common.primitives.Ints;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.Verdict;
 import io.aitta.kv.rows.RowReader;
+import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.Function;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The rows of a whole table, as the operations of one turn read them. If the turn lacks a row or its lock, the reader
- * records both as needed. An attempt then ends with {@link NotCached}, while a trial guesses that the row does not exist.
+ * records both as needed. An attempt then ends with {@link NotCached}, while a trial guesses: it takes the row
+ * of this node's replica, or else assumes that the row does not exist.
  * A {@link WaitingAttempt} fetches a locked row instead. Not thread-safe.
  */
 final class TurnReader implements RowReader {
@@ -28,14 +32,20 @@ final class TurnReader implements RowReader {
     private static final int COST_OF_REPEATED_GUESS = 25;
 
     private final TurnRows rows;
+    private final IntFunction<Optional<RowReader>> hints;
     private long guessesLeft;
 
     /** Null except during a {@link WaitingAttempt}. */
     private @Nullable RowFetcher fetcher;
 
-    /** @param guesses how many missing rows or ranges count as empty; 0 except for a trial */
-    TurnReader(TurnRows rows, long guesses) {
+    /** @param hints see {@link Guessing#hints} */
+    TurnReader(TurnRows rows, IntFunction<Optional<RowReader>> hints) {
         this.rows = rows;
+        this.hints = hints;
+    }
+
+    /** Lets the next trial guess this many missing rows or ranges. */
+    void allowGuesses(long guesses) {
         guessesLeft = guesses;
     }
 
@@ -60,6 +70,7 @@ final class TurnReader implements RowReader {
         if (!rows.note(holding, row != null)) {
             holding.wantedRows.add(key);
             guess(holding.wantedRows.size() > wantedBefore);
+            return hint(holding, replica -> replica.get(key)).orElse(null);
         }
         return row == RowCopy.ABSENT ? null : row;
     }
@@ -84,13 +95,44 @@ final class TurnReader implements RowReader {
                     Math.max(FIRST_BYTES, GROWTH * seenBytes[0]));
             if (!holding.needLockOf(from, to) || fetcher == null || !fetcher.fetch(holding, range)) {
                 rows.note(holding, false);
-                guess(holding.wantedRows.add(range));
-                return false;
+                return guess(holding, range, visitor);
             }
             visit = rows.copy.visit(missing.from(), missing.to(), reverse, counting);
         }
         rows.note(holding, true);
         return ((RowCopy.Visit.Ended) visit).isStopped();
+    }
+
+    /** Wants at least as many rows of a range as the visitor takes from the hints. */
+    private boolean guess(Holding holding, WantedRows.Range range, BiPredicate<byte[], byte[]> visitor) {
+        guess(holding.wantedRows.add(range));
+        int[] taken = {0};
+        try {
+            return hint(
+                            holding,
+                            replica -> replica.visit(
+                                    range.from().toByteArray(),
+                                    range.to().toByteArray(),
+                                    range.reverse(),
+                                    (key, row) -> {
+                                        taken[0]++;
+                                        return visitor.test(key, row);
+                                    }))
+                    .orElse(false);
+        } finally {
+            if (taken[0] > range.rows()) {
+                holding.wantedRows.extend(range, taken[0]);
+            }
+        }
+    }
+
+    /** Reads from this node's replica. Empty if there is none, if its rows are not in memory, or if the result is null. */
+    private <T> Optional<T> hint(Holding holding, Function<RowReader, @Nullable T> read) {
+        try {
+            return hints.apply(holding.participant.id).map(read);
+        } catch (NotCached cold) {
+            return Optional.empty();
+        }
     }
 
     private void guess(boolean isNew) {

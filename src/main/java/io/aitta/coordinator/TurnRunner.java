@@ -29,6 +29,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +50,17 @@ final class TurnRunner {
 
     /** The heap for the rows of a turn that needs no claim of {@link WorkMemory}. */
     private static final long UNCLAIMED_BYTES = 256 << 10;
+
+    /** No further trial of the operations behind the current one begins after this time. */
+    private static final long LOOK_AHEAD_NANOS = 20_000_000;
+
+    /** Each of those trials gets this fraction of the time limit, and {@link #GUESSES_AHEAD}. */
+    private static final int TRIAL_AHEAD_DIVISOR = 50;
+
+    private static final int GUESSES_AHEAD = 1_000;
+
+    /** The heap that is assumed for a guessed row, so that a trial asks for about as many rows as the turn can keep. */
+    private static final int BYTES_PER_GUESS = 256;
 
     /** The operation needs locks or rows, which are recorded as needed. */
     static final Delayed MISSED = Delayed.COLD_ROWS;
@@ -88,7 +100,7 @@ final class TurnRunner {
         this.clock = clock;
         timeLimit = settings.timeLimit();
         claim = settings.workMemory().claim();
-        reader = new TurnReader(rows, 0);
+        reader = new TurnReader(rows, partition -> Optional.empty());
         metered = meter(reader);
         entry = EntryBuilder.ofTable(tail, capacity, metered, claim, clock, settings, rows::followingByPartition);
     }
@@ -106,19 +118,34 @@ final class TurnRunner {
     }
 
     /**
-     * Runs an operation only to record the locks and rows that it is likely to need.
+     * Runs the current operation, and some of the operations behind it, only to record the locks and rows that they are likely
+     * to need. Each trial sees the writes of the trials before it: the jobs of a pipeline get their keys from one counter.
      *
-     * @param guesses how many missing rows or ranges count as empty
+     * @param maxNanos for the trial of the current operation
      */
-    void runTrial(TurnOperation operation, long guesses, long maxNanos) {
+    void runTrials(TurnOperation current, long maxNanos, Stream<TurnOperation> behind, Guessing guessing) {
         long claimedBefore = claim.bytes();
-        var guessed = meter(metered.batch().over(new TurnReader(rows, guesses)));
-        guessed.allow(new MeteredRows.Allowance(0, maxNanos, true));
+        var guesser = new TurnReader(rows, guessing.hints());
+        var guessed = meter(metered.batch().over(guesser));
+        guesser.allowGuesses(rows.copy.capacityBytes() / BYTES_PER_GUESS);
+        runTrial(current, guessed, maxNanos);
+        long fromNanos = timeLimit.clock().getAsLong();
+        behind.takeWhile(later -> !rows.hasManyKeys()
+                        && guessed.logBytes() < SizeLimits.BATCH
+                        && timeLimit.clock().getAsLong() - fromNanos <= LOOK_AHEAD_NANOS)
+                .forEach(later -> {
+                    guesser.allowGuesses(GUESSES_AHEAD);
+                    runTrial(later, guessed, timeLimit.nanos() / TRIAL_AHEAD_DIVISOR);
+                });
+        claim.reduceTo(claimedBefore);
+    }
+
+    private void runTrial(TurnOperation operation, MeteredRows guessed, long maxNanos) {
         if (timeLimit.watch().tryBegin(operation.operation())) {
+            guessed.allow(new MeteredRows.Allowance(0, maxNanos, true));
             Trials.run(operation.operation(), guessed, entry.revision(), clock);
             timeLimit.watch().end();
         }
-        claim.reduceTo(claimedBefore);
     }
 
     /** Like {@link #attempt}, but blocks while it reads the missing rows of locked keys from {@code source}. */

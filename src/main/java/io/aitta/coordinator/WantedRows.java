@@ -75,6 +75,12 @@ final class WantedRows {
         return ranges.add(range);
     }
 
+    /** Wants more rows of a wanted range, whatever their size. */
+    void extend(Range range, int rows) {
+        ranges.remove(range);
+        ranges.add(new Range(range.from, range.to, range.reverse, rows, Long.MAX_VALUE));
+    }
+
     int size() {
         return keys.size() + ranges.size();
     }

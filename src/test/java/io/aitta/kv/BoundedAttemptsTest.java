@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,9 @@ class BoundedAttemptsTest {
     private static final String CHASE =
             "local k, n = 'k1', 0 while k do k, n = redis.call('get', k), n + 1 end return n";
 
-    private final MemoryTable table = new MemoryTable(4);
+    /** Scripts measure their time limit in real time, which a slow machine must not reach. */
+    private final MemoryTable table = new MemoryTable(4, 3_600_000 * MILLI);
+
     private final String a = table.keyIn(0, "a");
 
     private static byte[] script(String source) {
@@ -53,6 +56,39 @@ class BoundedAttemptsTest {
         assertThat(lastTurn().reruns()).isEqualTo(4);
         assertThat(lastTurn().hasLockedTable()).isTrue();
         assertThat(table.partitions.get(0).read(a)).contains("1");
+    }
+
+    @Test
+    void replicasOnTheCoordinatorsNodeMakeTheFirstGuessRight() {
+        table.local = partition -> true;
+
+        assertThat(table.run(chase()).getRedis().getInteger()).isEqualTo(501);
+
+        assertThat(lastTurn().reruns()).isEqualTo(1);
+        assertThat(table.steps()).noneMatch(Step::hasAll);
+    }
+
+    @Test
+    void aPipelineWhoseKeysComeFromOneCounterIsGuessedAsAWhole() {
+        table.run("set", "id", 1_000);
+        var jobs = Collections.nCopies(20, script("redis.call('set', 'job:' .. redis.call('incr', 'id'), 1)"));
+
+        assertThat(table.runAll(jobs)).hasSize(20);
+
+        assertThat(lastTurn().reruns()).isEqualTo(2);
+    }
+
+    @Test
+    void aPipelineWhoseKeysCannotBeGuessedLocksTheTableOnce() {
+        chase();
+        table.run("set", "at", "k1");
+        var hops =
+                Collections.nCopies(20, script("redis.call('set', 'at', redis.call('get', redis.call('get', 'at')))"));
+
+        assertThat(table.runAll(hops)).hasSize(20);
+
+        assertThat(lastTurn().reruns()).isEqualTo(8);
+        assertThat(table.run("get", "at").getRedis().getText().toStringUtf8()).isEqualTo("k21");
     }
 
     @Test

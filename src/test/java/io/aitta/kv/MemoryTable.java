@@ -6,6 +6,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.coordinator.Coordinator;
+import io.aitta.coordinator.Guessing;
 import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.TurnMessage;
 import io.aitta.coordinator.TurnSummary;
@@ -24,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
@@ -87,7 +89,12 @@ public final class MemoryTable implements RowSource {
         coordinator = new EvaluatorBuilder(store, store.applied.build())
                 .timedBy(new TimeLimit(limitNanos, () -> nanos))
                 .sharing(memory)
-                .coordinator(lastTerm + 1, () -> slotMap, Coordinator.GUESSES);
+                .coordinator(
+                        lastTerm + 1,
+                        () -> slotMap,
+                        new Guessing(
+                                Guessing.TRIES,
+                                id -> local.test(id) ? Optional.of(partitions.get(id)) : Optional.empty()));
     }
 
     private static MemoryState partition(SlotRange slots) {

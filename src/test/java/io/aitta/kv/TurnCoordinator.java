@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.coordinator.Coordinator;
+import io.aitta.coordinator.Guessing;
 import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.StoredWriteSets;
 import io.aitta.coordinator.TurnMessage;
@@ -14,6 +15,7 @@ import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.TurnPartition.Reply;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Operation;
@@ -109,7 +111,10 @@ final class TurnCoordinator {
                     .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, clock))
                     .sharing(memory)
                     .inRecoveryEpoch(RecoveryEpochs.ofTerm(term))
-                    .coordinator(term, () -> world.slotMap, world.random.nextInt(Coordinator.GUESSES + 1));
+                    .coordinator(
+                            term,
+                            () -> world.slotMap,
+                            new Guessing(world.random.nextInt(Guessing.TRIES + 1), this::hintsOf));
             running.add(this);
             world.after(0, this::tick);
         }
@@ -150,6 +155,13 @@ final class TurnCoordinator {
             } else if (coordinator.isEvaluated()) {
                 append(coordinator.finish());
             }
+        }
+
+        /** This primary's node has the lagging replicas of half of the partitions. */
+        private Optional<RowReader> hintsOf(int partition) {
+            return Optional.ofNullable(world.partitions.get(partition))
+                    .filter(any -> (partition + term) % 2 == 0)
+                    .map(TurnPartition::laggingRows);
         }
 
         private void launch(WaitingAttempt attempt) {

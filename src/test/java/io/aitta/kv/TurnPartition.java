@@ -85,6 +85,10 @@ final class TurnPartition {
         return primary.applied.getLocks();
     }
 
+    RowReader laggingRows() {
+        return secondary;
+    }
+
     private boolean isDown() {
         return world.nanos < downUntilNanos;
     }

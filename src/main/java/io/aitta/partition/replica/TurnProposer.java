@@ -4,6 +4,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotMap;
 import io.aitta.coordinator.Coordinator;
+import io.aitta.coordinator.Guessing;
 import io.aitta.coordinator.TurnSummary;
 import io.aitta.coordinator.WaitingAttempt;
 import io.aitta.kv.Deferral;
@@ -49,7 +50,7 @@ final class TurnProposer implements Proposer {
     private final ReplicaContext node;
     private final ProposerContext context;
     private final TurnTransport transport;
-    private final int guesses;
+    private final Guessing guessing;
 
     /** Null unless this replica is the primary in {@link #term}, and has applied its log. */
     private @Nullable Coordinator coordinator;
@@ -68,13 +69,14 @@ final class TurnProposer implements Proposer {
     private List<PartitionInfo> partitions = List.of();
     private SlotMap slotMap = new SlotMap(Map.of());
 
-    /** @param guesses see {@link Coordinator#GUESSES} */
+    /** @param guesses see {@link Guessing#tries} */
     TurnProposer(ProposerContext context, AttemptThreads threads, int guesses) {
-        this.guesses = guesses;
+
         this.context = context;
         this.local = context.local;
         this.node = context.node;
         this.transport = new TurnTransport(local, node.replicas(), threads);
+        this.guessing = new Guessing(guesses, transport::hintsOf);
     }
 
     // ---- a turn -------------------------------------------------------------------------------------------------
@@ -239,7 +241,7 @@ final class TurnProposer implements Proposer {
                             status.term().value(),
                             context.settingsFor(status),
                             this::currentSlotMap,
-                            guesses));
+                            guessing));
         }
         return coordinator;
     }

@@ -2,6 +2,8 @@ package io.aitta.partition.replica;
 
 import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.TurnMessage;
+import io.aitta.kv.rows.RowReader;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -9,7 +11,10 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /** Carries a coordinator's messages to the partitions of its table. Thread-safe. */
 record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptThreads threads) implements RowSource {
@@ -48,6 +53,30 @@ record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptTh
                 send(read).toCompletableFuture(),
                 timeoutNanos,
                 new TurnMessage.Failed(read, "it has not responded to a read in time"));
+    }
+
+    /** See {@link io.aitta.coordinator.Guessing#hints}. */
+    Optional<RowReader> hintsOf(int partition) {
+        return Optional.ofNullable(replicas.get(coordinator.id().sibling(partition)))
+                .map(replica -> new InMemory(
+                        replica.store().rows(), replicas.resources().coldReads()));
+    }
+
+    private record InMemory(RowReader rows, ColdReads disk) implements RowReader {
+        @Override
+        public byte @Nullable [] get(byte[] key) {
+            return disk.withoutWaiting(() -> Optional.ofNullable(rows.get(key))).orElse(null);
+        }
+
+        @Override
+        public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+            return disk.withoutWaiting(() -> rows.visit(from, to, reverse, visitor));
+        }
+
+        @Override
+        public Failure corrupt(String evidence) {
+            return new Failure(evidence, null);
+        }
     }
 
     @Override

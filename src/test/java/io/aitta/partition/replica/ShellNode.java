@@ -8,7 +8,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
-import io.aitta.coordinator.Coordinator;
+import io.aitta.coordinator.Guessing;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.health.FakeHealth;
 import io.aitta.metrics.ReplicaMetrics;
@@ -109,7 +109,7 @@ final class ShellNode {
 
     /** Only n1 guesses. On the other nodes, every attempt of a coordinator waits for its rows. */
     private int guesses() {
-        return id.value().equals("n1") ? Coordinator.GUESSES : 0;
+        return id.value().equals("n1") ? Guessing.TRIES : 0;
     }
 
     SimulatedDisk disk() {

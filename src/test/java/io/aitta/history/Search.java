@@ -193,8 +193,9 @@ final class Search {
         var unseen = unseenBefore.stream()
                 .filter(one -> !one.isUsedBy(open.operation()))
                 .collect(Collectors.toSet());
-        unseen.add(new Unseen(open.operation(), changed));
-        return unseen;
+        // The search keeps up to a point for each step, and immutable copies take a fraction of the memory.
+        unseen.add(new Unseen(open.operation(), Set.copyOf(changed)));
+        return Set.copyOf(unseen);
     }
 
     /**

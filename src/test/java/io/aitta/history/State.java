@@ -67,12 +67,12 @@ public record State(Map<String, Held> byKey) {
     State with(String key, Held held) {
         var changed = new HashMap<>(byKey);
         changed.put(key, held);
-        return new State(changed);
+        return new State(Map.copyOf(changed));
     }
 
     State without(String key) {
         var changed = new HashMap<>(byKey);
         changed.remove(key);
-        return new State(changed);
+        return new State(Map.copyOf(changed));
     }
 }

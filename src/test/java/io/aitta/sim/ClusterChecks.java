@@ -65,11 +65,14 @@ final class ClusterChecks {
         Membership after = before.without(leaving);
         boolean isFrom = move != null && move.from().filter(leaving::equals).isPresent();
         boolean isTo = move != null && move.to().filter(leaving::equals).isPresent();
+        // Any move permits the removal of a lost voter, until the primary's node learns that the move has ended.
+        boolean isMoving =
+                move != null || primary.node.topology().moves().byPartition().containsKey(id);
         unless(
                 isFrom
                         || isTo && move.cancelling()
                         || !partition.isHeldBy(leaving)
-                        || move != null && topology.node(leaving).orElseThrow().lost(),
+                        || isMoving && topology.node(leaving).orElseThrow().lost(),
                 "%s is removed from %s, but %s and there is %s",
                 leaving,
                 id,

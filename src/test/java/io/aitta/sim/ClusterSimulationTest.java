@@ -68,7 +68,7 @@ class ClusterSimulationTest {
     private static long seedThatFinds(ClusterBug bug) {
         return switch (bug) {
             case FORGET_MOVES -> 2;
-            case TRUST_OLD_REPORTS -> 8;
+            case TRUST_OLD_REPORTS -> 11;
             case TAKE_ANY_COMMAND -> 7;
             default -> 1;
         };

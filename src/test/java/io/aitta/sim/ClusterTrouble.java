@@ -138,13 +138,29 @@ final class ClusterTrouble {
         return rejoined;
     }
 
-    private boolean survives(SimGroup group, Set<NodeId> gone) {
+    private boolean survives(SimGroup group, Set<NodeId> dead) {
+        var gone = new HashSet<>(dead);
+        group.membership().voters().stream()
+                .filter(voter -> needsSnapshotToVote(voter, group))
+                .forEach(gone::add);
         boolean all = keepsMajority(group.membership(), gone);
         for (SimNode node : world.nodes()) {
             SimMember member = node.members().get(group.id);
             all &= member == null || keepsMajority(member.membership(), gone);
         }
         return all;
+    }
+
+    /** A voter that has missed the creation of its group cannot bootstrap it after a move has removed an initial voter. */
+    private boolean needsSnapshotToVote(NodeId voter, SimGroup group) {
+        Topology topology = world.topology();
+        boolean mayBootstrap = !topology.moves().byPartition().containsKey(group.id)
+                && topology.partition(group.id).orElseThrow().initialVoters().contains(voter);
+        return !mayBootstrap
+                && world.member(voter, group.id)
+                        .map(SimMember::membership)
+                        .orElse(Membership.NONE)
+                        .equals(Membership.NONE);
     }
 
     /** A learner that has just died may still be promoted, because its primary does not know that yet. */

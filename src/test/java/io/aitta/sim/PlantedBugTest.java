@@ -31,7 +31,7 @@ class PlantedBugTest {
                     SERVE_BEFORE_OWN_TERM_IS_COMMITTED,
                     COUNT_ON_A_RESTORED_DISK,
                     ELECT_WITHOUT_WHAT_IS_COMMITTED -> 5;
-            case PROMISE_BY_THE_OWN_SETTING -> 12;
+            case PROMISE_BY_THE_OWN_SETTING -> 59;
             case VOTE_TWICE_IN_A_TERM, VOTE_FOR_A_SHORTER_LOG -> 15;
             case FORGET_THE_PROMISE_AT_RESTART, READ_BY_THE_TIME_OF_THE_LAST_INPUT -> 18;
             case READ_WITHOUT_LEASE -> 20;

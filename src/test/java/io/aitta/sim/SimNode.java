@@ -267,7 +267,23 @@ final class SimNode {
         boolean isWanted = world.bug == ClusterBug.TAKE_ANY_COMMAND || MoveSteps.allows(topology, command);
         SimMember member = members.get(command.partition());
         if (isWanted && member != null) {
+            if (command instanceof ReplicaCommand.Remove remove) {
+                detectFatalDeaths(member.membership().without(remove.member()));
+            }
             member.perform(command);
+        }
+    }
+
+    /**
+     * If a group shrinks from three voters to two, and one of the two has died unnoticed, only a forced recovery helps.
+     * This simulation kills no majority, so such a death is detected in time.
+     */
+    private void detectFatalDeaths(Membership remaining) {
+        List<NodeId> dead = remaining.voters().stream()
+                .filter(voter -> world.node(voter).life == Life.DEAD)
+                .toList();
+        if (remaining.voters().size() - dead.size() < remaining.majority()) {
+            dead.forEach(voter -> observe(voter, false));
         }
     }
 

@@ -61,12 +61,12 @@ class JoinerSimulationTest {
         "PARTS_DO_NOT_MERGE, 1",
         "FORMER_NODES_DO_NOT_STOP, 1",
         "SURVIVORS_GET_NO_TOPOLOGY, 1",
-        "ONLY_META_COUNTS, 25",
-        "ONLY_MEMBERS_REPORT, 10",
-        "FENCED_NODES_COUNT_AS_VOTING, 25",
+        "ONLY_META_COUNTS, 29",
+        "ONLY_MEMBERS_REPORT, 17",
+        "FENCED_NODES_COUNT_AS_VOTING, 43",
         "JOINING_LIFTS_THE_FENCE, 2",
-        "FENCED_NODES_VOUCH, 2",
-        "EMPTY_NODES_TESTIFY, 196"
+        "FENCED_NODES_VOUCH, 6",
+        "EMPTY_NODES_TESTIFY, 203"
     })
     void findsAPlantedBug(JoinerBug bug, long knownSeed) {
         plantedBug = bug;

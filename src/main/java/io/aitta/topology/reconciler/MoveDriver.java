@@ -199,11 +199,11 @@ final class MoveDriver {
      */
     private static Optional<MoveSteps.Next> yieldToRepair(Move move, PartitionReport report, NodeUptimes times) {
         var members = report.membership();
-        // With a working majority, only the removal of a voter can lack a majority. Without one, no repair can begin.
-        if (!report.hasWorkingMajorityOf(members)) {
+        // Without a majority, no repair can begin. A new replica that is not a voter can still be rolled back.
+        if (!report.hasWorkingMajorityOf(members) || !move.to().map(members::isVoter).orElse(true)) {
             return Optional.empty();
         }
-        boolean hasNewVoter = move.to().filter(members::isVoter).isPresent();
+        boolean hasNewVoter = move.to().isPresent();
         return members.voters().stream()
                 .filter(voter -> !report.isReachable(voter) && times.lost().contains(voter))
                 .findFirst()

@@ -136,7 +136,7 @@ public final class MoveSteps {
                 && (peer.caughtUp() || peer.match().isAfter(LogIndex.ZERO))) {
             // Writes are not throttled for a learner, so a distant one may never come closer than a round trip.
             return Optional.empty();
-        } else if (!peer.caughtUp()) {
+        } else if (!peer.caughtUp() || !report.isWorking(to)) {
             return Optional.of(new Next.Wait("catching up"));
         }
         return report.hasWorkingMajorityOf(members.promoted(to))

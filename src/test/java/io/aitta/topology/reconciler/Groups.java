@@ -30,6 +30,7 @@ final class Groups {
     private final Set<NodeId> unreachable = new HashSet<>();
     private final Set<NodeId> needsSnapshot = new HashSet<>();
     private final Set<NodeId> lagging = new HashSet<>();
+    private final Set<NodeId> reconnected = new HashSet<>();
     private boolean serving = true;
     private boolean transferring;
     private boolean settled = true;
@@ -68,6 +69,11 @@ final class Groups {
     /** These nodes have a complete snapshot, but lack many of the entries that were written since. */
     Groups lagging(String... nodes) {
         lagging.addAll(ids(nodes));
+        return this;
+    }
+
+    Groups reconnected(String... nodes) {
+        reconnected.addAll(ids(nodes));
         return this;
     }
 
@@ -115,7 +121,7 @@ final class Groups {
         boolean reachable = !unreachable.contains(node);
         boolean isClose = reachable && !needsSnapshot.contains(node) && !lagging.contains(node);
         LogIndex match = needsSnapshot.contains(node) ? LogIndex.ZERO : isClose ? LAST : new LogIndex(500);
-        return new GroupStatus.Peer(match, reachable, needsSnapshot.contains(node), isClose, false);
+        return new GroupStatus.Peer(match, reachable, needsSnapshot.contains(node), isClose, reconnected.contains(node));
     }
 
     static List<NodeId> ids(String... nodes) {

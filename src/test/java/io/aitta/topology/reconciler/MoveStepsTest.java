@@ -80,6 +80,14 @@ class MoveStepsTest {
                     .isInstanceOf(Next.Wait.class);
         }
 
+        /** The move waits for its learner, not for a majority, which could make it fail. Found by seed 8200259. */
+        @Test
+        void aLearnerThatHasReconnectedIsNotPromotedBeforeItResponds() {
+            var group = group(P, "n1", "n2", "n3").learners("n4").reconnected("n4");
+            assertThat(next(ADD, group)).isEqualTo(new Next.Wait("catching up"));
+            assertThat(next(ADD, group.unreachable("n2"))).isEqualTo(new Next.Wait("catching up"));
+        }
+
         @Test
         void noLearnerIsPromotedIntoAGroupThatWouldHaveNoMajority() {
             assertThat(next(ADD, group(P, "n1", "n2").unreachable("n2").learners("n4")))

@@ -18,12 +18,15 @@ import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
+import io.aitta.proto.v1.ListPartitionsRequest;
+import io.aitta.proto.v1.ListPartitionsResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.Node;
+import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.PlannedMove;
@@ -444,6 +447,12 @@ class AdminCommandsTest extends SingleNodeFixture {
                                 CannedResponses.replica("n2", Role.ROLE_SECONDARY, 0, 0)
                                         .clearState()))
                         .build());
+        proxy.stub(
+                ListPartitionsRequest.class,
+                ListPartitionsResponse.newBuilder()
+                        .addPartitions(CannedResponses.partition())
+                        .addCoordinators(Partition.getDefaultInstance())
+                        .build());
         String[] words = {"partition", "recover", "users", "3", "--unsafe"};
         shell.run(words)
                 .fails(
@@ -459,6 +468,7 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(done.err())
                 .contains("n1    secondary  ok         7        812      812    0")
                 .contains("users/3 would continue with only the replica with the longest log.")
+                .contains("table 'users' may hold parts of transactions", "those of any turn")
                 .contains("Type yes to continue: ", "Type users/3 to continue: ");
         shell.run("partition", "recover", "users", "3", "--unsafe", "--survivor", "n1", "--yes-i-accept-loss")
                 .prints("partition users/3 continues with the survivor, epoch 2\n");

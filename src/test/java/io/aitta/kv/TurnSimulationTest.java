@@ -58,6 +58,7 @@ class TurnSimulationTest {
             case TURN_WAITS_FOR_EVER, PARTITION_NEVER_ASKS -> 7;
             case LOCKED_WRITE_IS_OVERTAKEN -> 9;
             case FULL_DISK_REJECTS_WRITE_SET -> 10;
+            case LOST_LOCK_IS_NOT_EXPECTED -> 35;
             case READ_ONLY_SKIPS_COMMIT -> 36;
             case EXPIRY_IGNORES_LOCK -> 270;
             default -> 1;

@@ -14,7 +14,6 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.search.indexer.Probation.Exits;
 import io.aitta.search.lucene.LuceneFiles;
 import io.aitta.storage.rocksdb.Store;
 import java.io.UncheckedIOException;
@@ -29,7 +28,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,8 +74,9 @@ public final class SearchService implements BulkReader, AutoCloseable {
         heap.measure(HeapShare.SEARCH, resources.heapBytes(), resources::usedBytes);
         for (String name : Optional.ofNullable(directory.toFile().list()).orElse(new String[0])) {
             try {
-                onDisk.add(PartitionId.parse(name.replaceFirst(Pattern.quote(ExitsFile.SUFFIX) + "$", "")
-                        .replace('#', '/')));
+                if (!name.endsWith(ExitsFile.SUFFIX)) {
+                    onDisk.add(PartitionId.parse(name.replace('#', '/')));
+                }
             } catch (IllegalArgumentException foreign) {
                 LOG.warn("{} is not a directory of search indexes, and is ignored", directory.resolve(name));
             }
@@ -175,8 +174,8 @@ public final class SearchService implements BulkReader, AutoCloseable {
         for (var partition : tidyUp()) {
             try {
                 // The checkpoint goes first, and without it nothing that a crash leaves behind is used.
+                // The ExitsFile stays: a node that keeps exiting may never have flushed a new table to its store.
                 new LuceneFiles(directoryOf(partition), resources.indexingMemory()).deleteAll();
-                new ExitsFile(directoryOf(partition)).write(Exits.NONE);
                 onDisk.remove(partition);
             } catch (UncheckedIOException failure) {
                 LOG.warn("The search indexes of {} were not deleted", partition, failure);

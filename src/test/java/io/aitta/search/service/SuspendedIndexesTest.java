@@ -53,12 +53,16 @@ class SuspendedIndexesTest {
         assertThat(exitsFile().read()).as("after a graceful stop").isEqualTo(Exits.NONE);
 
         exitsFile().write(new Exits(Probation.MAX_EXITS, revision));
+        var notInStore = data.resolve("search/unflushed@9#0");
+        new ExitsFile(notInStore).write(new Exits(1, 1));
         try (var node = start();
                 var redis = new RespClient(node.redisAddress())) {
             awaitReply(redis, "FT.SEARCH good *", "are suspended");
             assertThat(redis.call("HSET", "k", "t", "x")).isEqualTo(1L);
             assertThat(redis.call("FT.DROPINDEX", "bad")).isEqualTo("OK");
             awaitReply(redis, "FT.SEARCH good @t:{x} NOCONTENT", "[1, k]");
+            Await.until("unused indexes are deleted", () -> !notInStore.toFile().exists());
         }
+        assertThat(new ExitsFile(notInStore).read()).isEqualTo(new Exits(1, 1));
     }
 }

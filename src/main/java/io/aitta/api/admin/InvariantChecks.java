@@ -38,17 +38,24 @@ final class InvariantChecks {
             return "When no other node has a problem, stop node " + node + ", move its data directory aside, and start"
                     + " it with an empty one: it rejoins, and copies the data from the other nodes";
         }
-        long broken = voters.stream()
+        long stuck = voters.stream()
                 .flatMap(voter -> reports.replica(id, voter).stream())
-                .filter(replica -> !replica.getBrokenInvariant().isEmpty())
+                .filter(InvariantChecks::isStuck)
                 .count();
         // If logs have diverged, the secondaries fail and their primary does not, even if the primary is the odd one.
-        String first = 2 * broken > voters.size() && !intact.isEmpty()
+        String first = 2 * stuck > voters.size() && !intact.isEmpty()
                 ? "Most replicas may disagree with " + String.join(" and ", intact) + ": stop "
                         + String.join(" and ", intact) + " until the partition has another primary. Then start"
                 : "Start";
         return "Keep its data directory, because too few other replicas are intact to replace it. " + first
                 + " all nodes that are down, restart node " + node + ", and check again";
+    }
+
+    /** Whether the replica has broken an invariant, and has not accepted an entry of its current primary. */
+    private static boolean isStuck(ReplicaReport replica) {
+        var state = replica.getState();
+        return !replica.getBrokenInvariant().isEmpty()
+                && (state.getFailed() || replica.getLastTerm() != state.getTerm());
     }
 
     private static boolean isIntact(ReplicaReport replica) {

@@ -222,6 +222,7 @@ class CheckServiceTest {
     void aRunningReplicaThatHasBrokenAnInvariantIsReplacedOnlyIfAMajorityIsIntact() {
         var broken = replica(Role.ROLE_SECONDARY, 100).toBuilder()
                 .setBrokenInvariant("would cut committed 5")
+                .setLastTerm(1)
                 .build();
         instead(0, "n002", broken);
         var finding = onlyFinding();
@@ -231,6 +232,12 @@ class CheckServiceTest {
         instead(0, "n003", broken);
         assertThat(beforeRestart()).hasSize(2).allSatisfy(message -> assertThat(message)
                 .contains("Keep its data directory", "stop n001 until the partition has another primary"));
+
+        var following = broken.toBuilder().setLastTerm(broken.getState().getTerm());
+        instead(0, "n003", following.build());
+        assertThat(beforeRestart())
+                .hasSize(2)
+                .allSatisfy(message -> assertThat(message).contains("restart node").doesNotContain("stop n"));
     }
 
     @Test

@@ -118,8 +118,9 @@ final class Attempts {
         return Rejected.outcome(
                 ErrorReason.REQUEST_TOO_SLOW,
                 "the request exceeded the time limit of " + limit.nanos() / 1_000_000
-                        + " ms, which includes fetching its rows from several partitions, and had no effect; split it,"
-                        + " give its keys one hash tag, or raise aitta.limits.execution-time");
+                        + " ms, and had no effect. Across partitions, fetching rows and rerunning a script for its"
+ + " undeclared keys count too; split the request, give its keys one hash tag, or raise"
+ + " aitta.limits.execution-time");
     }
 
     private long elapsedNanos() {

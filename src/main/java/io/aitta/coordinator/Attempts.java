@@ -119,8 +119,8 @@ final class Attempts {
                 ErrorReason.REQUEST_TOO_SLOW,
                 "the request exceeded the time limit of " + limit.nanos() / 1_000_000
                         + " ms, and had no effect. Across partitions, fetching rows and rerunning a script for its"
- + " undeclared keys count too; split the request, give its keys one hash tag, or raise"
- + " aitta.limits.execution-time");
+                        + " undeclared keys count too; split the request, give its keys one hash tag, or raise"
+                        + " aitta.limits.execution-time");
     }
 
     private long elapsedNanos() {

@@ -37,7 +37,7 @@ final class InvariantChecks {
         if (2 * intact.size() > voters.size()) {
             return "When no other node has a problem, stop node " + node + ", move its data directory aside, and start"
                     + " it with an empty one: it rejoins, and copies the data from the other nodes. If the node has"
- + " replicas of a table with fewer than three, first move those to other nodes with 'aitta migrate'";
+                    + " replicas of a table with fewer than three, first move those to other nodes with 'aitta migrate'";
         }
         long stuck = voters.stream()
                 .flatMap(voter -> reports.replica(id, voter).stream())

@@ -53,8 +53,9 @@ record LockChecks(Topology topology, LiveStateCollector.Reports reports) {
         var group = reports.group(coordinator.id()).filter(report -> report.hasMajority());
         if (group.isPresent()) {
             return "Its primary on node " + group.get().primary() + " is running: check the network between that node"
-                    + " and node " + lockedOn + ", and the logs of both. A script that changes many keys may also hold its"
- + " locks for this long; 'aitta slow-log' shows such a script once it has ended";
+                    + " and node " + lockedOn
+                    + ", and the logs of both. A script that changes many keys may also hold its"
+                    + " locks for this long; 'aitta slow-log' shows such a script once it has ended";
         }
         String absent = coordinator.voters().stream()
                 .filter(voter -> reports.node(voter).isEmpty())

@@ -200,7 +200,8 @@ final class MoveDriver {
     private static Optional<MoveSteps.Next> yieldToRepair(Move move, PartitionReport report, NodeUptimes times) {
         var members = report.membership();
         // Without a majority, no repair can begin. A new replica that is not a voter can still be rolled back.
-        if (!report.hasWorkingMajorityOf(members) || !move.to().map(members::isVoter).orElse(true)) {
+        if (!report.hasWorkingMajorityOf(members)
+                || !move.to().map(members::isVoter).orElse(true)) {
             return Optional.empty();
         }
         boolean hasNewVoter = move.to().isPresent();

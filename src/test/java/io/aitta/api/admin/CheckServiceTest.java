@@ -235,9 +235,9 @@ class CheckServiceTest {
 
         var following = broken.toBuilder().setLastTerm(broken.getState().getTerm());
         instead(0, "n003", following.build());
-        assertThat(beforeRestart())
-                .hasSize(2)
-                .allSatisfy(message -> assertThat(message).contains("restart node").doesNotContain("stop n"));
+        assertThat(beforeRestart()).hasSize(2).allSatisfy(message -> assertThat(message)
+                .contains("restart node")
+                .doesNotContain("stop n"));
     }
 
     @Test

@@ -121,7 +121,8 @@ final class Groups {
         boolean reachable = !unreachable.contains(node);
         boolean isClose = reachable && !needsSnapshot.contains(node) && !lagging.contains(node);
         LogIndex match = needsSnapshot.contains(node) ? LogIndex.ZERO : isClose ? LAST : new LogIndex(500);
-        return new GroupStatus.Peer(match, reachable, needsSnapshot.contains(node), isClose, reconnected.contains(node));
+        return new GroupStatus.Peer(
+                match, reachable, needsSnapshot.contains(node), isClose, reconnected.contains(node));
     }
 
     static List<NodeId> ids(String... nodes) {

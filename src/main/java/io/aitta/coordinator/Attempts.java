@@ -25,6 +25,12 @@ final class Attempts {
 
     private static final int GUESSING_DIVISOR = 5;
 
+    /**
+     * A script that does not wait for its rows is interrupted after this fraction of the time limit, and begins again as a
+     * waiting attempt. If the script missed a row much later, it would have no time for a second run.
+     */
+    private static final int SLOW_SCRIPT_DIVISOR = 20;
+
     /** A rejection is committed before it is sent. It gets a tenth of the client's remaining time for that, up to this. */
     private static final long MAX_COMMIT_NANOS = 500_000_000;
 
@@ -39,6 +45,7 @@ final class Attempts {
     private int misses;
     private int lockMisses;
     private boolean locksTable;
+    private boolean isSlowScript;
     private long attemptBegunNanos;
 
     /** The time that the rolled-back attempts have earned by changing rows, as far as they have used that time. */
@@ -55,11 +62,22 @@ final class Attempts {
     }
 
     /** Begins an attempt, and returns its limits. */
-    MeteredRows.Allowance begin() {
+    MeteredRows.Allowance begin(boolean isWaiting) {
         // The wrong guesses of rows, those of locks, and the miss that locks the table.
         Invariant.check(misses <= 2 * guesses + 1, "an operation is attempted %d times", misses + 1);
         attemptBegunNanos = limit.clock().getAsLong();
-        return allowance();
+        var whole = allowance();
+        return isWaiting || !Operations.hasScript(operation.operation())
+                ? whole
+                : new MeteredRows.Allowance(
+                        whole.spentNanos(), Math.min(whole.maxNanos(), limit.nanos() / SLOW_SCRIPT_DIVISOR), true);
+    }
+
+    /** Records that an attempt has run out of time, and returns whether that was only the interruption of a slow script. */
+    boolean onTimeout(boolean wasWaiting) {
+        boolean isInterruption = !wasWaiting && Operations.hasScript(operation.operation());
+        isSlowScript |= isInterruption;
+        return isInterruption;
     }
 
     private MeteredRows.Allowance allowance() {
@@ -79,13 +97,18 @@ final class Attempts {
         lockMisses += isOfLock ? 1 : 0;
         earnedNanos += Math.min(earnedByAttempt, limit.clock().getAsLong() - attemptBegunNanos);
         // A slow script cannot afford to miss a lock at the end of its next attempt.
-        locksTable |= lockMisses > guesses
+        locksTable |= lockMisses > (isSlowScript ? 0 : guesses)
                 || guessingNanosLeft() <= 0 && (lockMisses > 0 || Operations.hasScript(operation.operation()));
     }
 
     /** Whether the next attempt must wait for its missing rows. */
     boolean waitsForRows() {
-        return misses >= guesses || guessingNanosLeft() <= 0;
+        return isSlowScript || misses >= guesses || guessingNanosLeft() <= 0;
+    }
+
+    /** The time for the next trial, which leaves half of the guessing time for fetching rows. Not positive if there is none. */
+    long trialNanos() {
+        return isSlowScript ? 0 : guessingNanosLeft() / 2;
     }
 
     /** Whether the next attempt needs the locks of all partitions. */
@@ -108,7 +131,7 @@ final class Attempts {
     }
 
     /** The rejection of an operation whose time is up. */
-    Outcome timedOut() {
+    Outcome timedOut(long earnedByAttempt) {
         if (isPastDeadline()) {
             return Rejected.outcome(
                     ErrorReason.DEADLINE_EXCEEDED,
@@ -118,7 +141,9 @@ final class Attempts {
         return Rejected.outcome(
                 ErrorReason.REQUEST_TOO_SLOW,
                 "the request exceeded the time limit of " + limit.nanos() / 1_000_000
-                        + " ms, and had no effect. Across partitions, fetching rows and rerunning a script for its"
+                        + " ms"
+                        + (earnedByAttempt < limit.nanos() / 10 ? "" : " and the time that its changes had earned")
+                        + ", and had no effect. Across partitions, fetching rows and rerunning a script for its"
                         + " undeclared keys count too; split the request, give its keys one hash tag, or raise"
                         + " aitta.limits.execution-time");
     }

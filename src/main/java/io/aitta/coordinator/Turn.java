@@ -228,11 +228,10 @@ final class Turn {
             hasLockedTable = true;
             rows.needSlots(SlotRange.ALL);
         }
-        if (attempts.guessingNanosLeft() > 0) {
-            // Half of the time remains for fetching what the trials find.
+        if (attempts.trialNanos() > 0) {
             runner.runTrials(
                     attempts.operation,
-                    attempts.guessingNanosLeft() / 2,
+                    attempts.trialNanos(),
                     reruns <= MAX_LOCK_MISSES ? batch.remaining() : Stream.empty(),
                     guessing);
         }

@@ -49,6 +49,10 @@ final class TurnReader implements RowReader {
         guessesLeft = guesses;
     }
 
+    boolean isWaiting() {
+        return fetcher != null;
+    }
+
     /** Runs an attempt, during which {@code source} fetches the missing rows. */
     Verdict waitingFor(RowFetcher source, Supplier<Verdict> attempt) {
         fetcher = source;

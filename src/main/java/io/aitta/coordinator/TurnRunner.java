@@ -16,6 +16,7 @@ import io.aitta.kv.Verdict;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
+import io.aitta.kv.space.RequestWatch;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
@@ -162,7 +163,7 @@ final class TurnRunner {
         var clockBefore = clock.copy();
         long claimedForChanges = claim.bytes() - claimedForRows;
         rows.beginOperation();
-        metered.allow(attempts.begin());
+        metered.allow(attempts.begin(reader.isWaiting()));
         var verdict = run(attempts);
         // The entry releases its claim when its first operation fails.
         claimedForRows = Math.min(claimedForRows, claim.bytes());
@@ -174,7 +175,8 @@ final class TurnRunner {
         attempts.onMiss(rows.wantsLocks(), metered.earnedNanos());
         return rows.unavailable()
                 .map(this::goWithout)
-                .orElseGet(() -> attempts.nanosLeft(0) > 0 ? MISSED : entry.answer(attempts.timedOut()));
+                .orElseGet(() ->
+                        attempts.nanosLeft(0) > 0 ? MISSED : entry.answer(attempts.timedOut(metered.earnedNanos())));
     }
 
     private Verdict run(Attempts attempts) {
@@ -193,8 +195,13 @@ final class TurnRunner {
         }
         var execution = execute(operation);
         if (execution instanceof Execution.Failed failed) {
-            boolean isTooSlow = failed.rejection().getRejected().getReason() == ErrorReason.REQUEST_TOO_SLOW;
-            return entry.answer(isTooSlow ? attempts.timedOut() : failed.rejection());
+            if (failed.rejection().getRejected().getReason() != ErrorReason.REQUEST_TOO_SLOW
+                    || failed.rejection().getRejected().getMessage().equals(RequestWatch.QUARANTINED)) {
+                return entry.answer(failed.rejection());
+            }
+            return attempts.onTimeout(reader.isWaiting())
+                    ? MISSED
+                    : entry.answer(attempts.timedOut(metered.earnedNanos()));
         }
         return execution instanceof Execution.Ran ran ? keep(operation, ran.outcome()) : (Delayed) execution;
     }

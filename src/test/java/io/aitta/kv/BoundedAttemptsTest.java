@@ -131,6 +131,26 @@ class BoundedAttemptsTest {
         assertThat(table.partitions.get(0).read(a)).contains("1");
     }
 
+    /** Each check of the time takes 200 ms, so one run takes two thirds of the time limit. */
+    @Test
+    void aSlowScriptWithDeclaredKeysDoesNotRunTwiceForARowAtItsEnd() {
+        chaseFields();
+        var slow = Commands.script("for i = 1, 3000 do redis.call('get', KEYS[1]) redis.call('hlen', KEYS[2]) end"
+                        + " return redis.call('hincrby', KEYS[2], 7, 1)")
+                .toBuilder()
+                .setArguments(2, ByteString.copyFromUtf8("2"))
+                .addAllArguments(Commands.command(a, "h").getArgumentsList());
+        table.tickNanos = 200 * MILLI;
+
+        assertThat(table.run(Commands.write(Commands.request(slow.build())))
+                        .getRedis()
+                        .getInteger())
+                .isEqualTo(9);
+
+        assertThat(lastTurn().nanos()).isGreaterThan(2_400_000 * MILLI);
+        assertThat(lastTurn().hasLockedTable()).isFalse();
+    }
+
     @Test
     void aRequestIsRejectedBeforeItsClientsDeadline() {
         byte[] chase = chase();

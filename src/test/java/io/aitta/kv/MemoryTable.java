@@ -53,6 +53,9 @@ public final class MemoryTable implements RowSource {
     /** How long each message takes. */
     long messageNanos;
 
+    /** How far the coordinator's clock advances whenever it is read. */
+    long tickNanos;
+
     /** The partitions with a replica on the coordinator's node. */
     IntPredicate local = partition -> false;
 
@@ -87,7 +90,7 @@ public final class MemoryTable implements RowSource {
                 .max()
                 .orElseThrow();
         coordinator = new EvaluatorBuilder(store, store.applied.build())
-                .timedBy(new TimeLimit(limitNanos, () -> nanos))
+                .timedBy(new TimeLimit(limitNanos, () -> nanos += tickNanos))
                 .sharing(memory)
                 .coordinator(
                         lastTerm + 1,

@@ -49,7 +49,7 @@ final class InvariantChecks {
                         + String.join(" and ", intact) + " until the partition has another primary. Then start"
                 : "Start";
         return "Keep its data directory, because too few other replicas are intact to replace it. " + first
-                + " all nodes that are down, restart node " + node + ", and check again";
+                + " all nodes that are down, restart node " + node + ", and check again with 'aitta check --deep'";
     }
 
     /** Whether the replica has broken an invariant, and has not accepted an entry of its current primary. */

@@ -95,6 +95,10 @@ final class Machine {
             if (log.members.equals(Membership.NONE) && partition.initialVoters().contains(id)) {
                 log.members = Membership.ofVoters(partition.initialVoters().toArray(NodeId[]::new));
                 log.content = next;
+                if (partition.id().isCoordinator()) {
+                    // As in ReplicaLog: a coordinator that replaces a lost one begins above the terms of the lost one.
+                    log.term = Term.firstOfRecoveryEpoch(partition.term().recoveryEpoch());
+                }
             }
         }
     }

@@ -46,6 +46,9 @@ final class TurnRecoveries {
     private TurnNumber newestTurn = Turns.NONE;
     private long recoveryEpoch;
 
+    /** Decided at the first recovery. In such a world, no report of a partition covers what the coordinator has lost. */
+    private boolean recoversOnlyCoordinator;
+
     TurnRecoveries(TurnWorld world) {
         this.world = world;
     }
@@ -117,9 +120,9 @@ final class TurnRecoveries {
 
     /** Recovers this partition or the coordinator, or forces a new cluster, in which any groups lose entries. */
     private void inject(TurnPartition chosen) {
-        recoveryEpoch++;
-        boolean isNewCluster = world.chance(0.3);
-        boolean recoversCoordinator = world.chance(isNewCluster ? 0.8 : 0.2);
+        recoversOnlyCoordinator |= recoveryEpoch++ == 0 && world.chance(0.25);
+        boolean isNewCluster = !recoversOnlyCoordinator && world.chance(0.3);
+        boolean recoversCoordinator = recoversOnlyCoordinator || world.chance(isNewCluster ? 0.8 : 0.2);
         var kept = new ArrayList<AffectedTurns.Kept>();
         for (var partition : world.partitions.values()) {
             boolean isRecovered = isNewCluster ? world.chance(0.8) : !recoversCoordinator && partition == chosen;

@@ -51,16 +51,20 @@ class TurnSimulationTest {
 
     private static long seedThatFinds(TurnBug planted) {
         return switch (planted) {
-            case WRITE_SET_SENT_ONCE, LOST_LOCK_IS_TAKEN_AGAIN -> 2;
-            case REVISION_IS_NOT_REPORTED -> 3;
-            case NO_FENCE, SET_ASIDE_WRITE_IS_OVERTAKEN, REPORT_IGNORES_COORDINATOR -> 5;
-            case WATCH_IGNORES_HISTORY -> 6;
-            case TURN_WAITS_FOR_EVER, PARTITION_NEVER_ASKS -> 7;
-            case LOCKED_WRITE_IS_OVERTAKEN -> 9;
-            case FULL_DISK_REJECTS_WRITE_SET -> 10;
-            case LOST_LOCK_IS_NOT_EXPECTED -> 35;
-            case READ_ONLY_SKIPS_COMMIT -> 36;
-            case EXPIRY_IGNORES_LOCK -> 270;
+            case WRITE_SET_SENT_ONCE, REVISION_IS_NOT_REPORTED -> 3;
+            case NO_FENCE, WRITE_SET_NOT_STORED -> 5;
+            case LOCK_SPANS_SPLIT -> 6;
+            case SET_ASIDE_WRITE_IS_OVERTAKEN, WATCH_IGNORES_HISTORY -> 7;
+            case PARTITION_NEVER_ASKS -> 9;
+            case LOST_LOCK_IS_TAKEN_AGAIN -> 10;
+            case FULL_DISK_REJECTS_WRITE_SET -> 11;
+            case TIME_IS_NOT_RAISED -> 14;
+            case LOST_LOCK_IS_NOT_EXPECTED -> 17;
+            case TURN_WAITS_FOR_EVER -> 31;
+            case REPORT_IGNORES_COORDINATOR -> 37;
+            case READ_ONLY_SKIPS_COMMIT -> 44;
+            case LOCKED_WRITE_IS_OVERTAKEN -> 55;
+            case EXPIRY_IGNORES_LOCK -> 403;
             default -> 1;
         };
     }

@@ -97,7 +97,7 @@ class ShellSimulationTest {
                     PARENT_KEEPS_SLOTS,
                     CHILD_STARTS_BEFORE_SPLIT,
                     CHILD_VOTES_BEFORE_FLUSH -> 2;
-            case FAILOVER_LOSES_LOCKS -> 4;
+            case FAILOVER_LOSES_LOCKS -> 7;
             default -> 1;
         };
     }

@@ -106,9 +106,12 @@ final class Attempts {
         return isSlowScript || misses >= guesses || guessingNanosLeft() <= 0;
     }
 
-    /** The time for the next trial, which leaves half of the guessing time for fetching rows. Not positive if there is none. */
+    /**
+     * The time for the next trial, which leaves half of the guessing time for fetching rows; not positive if there is no trial.
+     * If slow round trips have used up the guessing time, a short trial still runs, because it may save hundreds of them.
+     */
     long trialNanos() {
-        return isSlowScript ? 0 : guessingNanosLeft() / 2;
+        return isSlowScript ? 0 : Math.max(guessingNanosLeft() / 2, nanosLeft(0) / SLOW_SCRIPT_DIVISOR);
     }
 
     /** Whether the next attempt needs the locks of all partitions. */

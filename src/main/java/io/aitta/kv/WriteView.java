@@ -234,8 +234,7 @@ final class WriteView extends KeySpace {
                 .setExpiresAtMillis(expiresAtMillis);
         if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
             row(key).ifPresent(old -> {
-                // Otherwise an MSET would work only for as long as it is blind: without collections, and before a
-                // split.
+                // Otherwise a large MSET would work only before a split, and only without collections.
                 rows().exemptFromReadLimit(old.getValue().size());
                 overwrite(old, change);
             });

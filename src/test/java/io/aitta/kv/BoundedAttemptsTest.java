@@ -151,6 +151,19 @@ class BoundedAttemptsTest {
         assertThat(lastTurn().hasLockedTable()).isFalse();
     }
 
+    /** Three round trips take more than the guessing time, and twelve take the whole time limit. */
+    @Test
+    void independentKeysAreFetchedTogetherEvenIfRoundTripsAreSlow() {
+        table.run(script("for n = 1, 500 do redis.call('sadd', 'ids', n) redis.call('set', 'at:' .. n, n) end"));
+        var distant = table.withLimit(1_200 * MILLI);
+        distant.messageNanos = 100 * MILLI;
+
+        assertThat(distant.run("sort", "ids", "by", "at:*", "store", a)
+                        .getRedis()
+                        .getInteger())
+                .isEqualTo(500);
+    }
+
     @Test
     void aRequestIsRejectedBeforeItsClientsDeadline() {
         byte[] chase = chase();

@@ -111,6 +111,11 @@ public final class MemoryTable implements RowSource {
         return new MemoryTable(partitions, nowMillis, TimeLimit.DEFAULT_NANOS).run(operation);
     }
 
+    /** The same partitions with a new coordinator. */
+    MemoryTable withLimit(long limitNanos) {
+        return new MemoryTable(partitions, nowMillis, limitNanos);
+    }
+
     /** A key in the given partition. Different names give different keys. */
     String keyIn(int partition, String name) {
         return IntStream.iterate(0, number -> number + 1)

@@ -7,7 +7,6 @@ import io.aitta.api.redis.RespClient;
 import io.aitta.client.AittaClient;
 import io.aitta.kv.SizedRequests;
 import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
@@ -16,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -26,7 +24,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * one replica, so the coordinator reads most rows from other nodes. {@code SizeDifferentialTest} has larger sizes.
  */
 @Timeout(600)
-@Tag("shared")
 class SplitSizesIT {
     private static final int SIZE = Integer.getInteger("aitta.sizes.keys", 500);
 
@@ -35,7 +32,9 @@ class SplitSizesIT {
 
     @Test
     void aCoordinatorWithoutLocalReplicasGivesTheRepliesOfOnePartition() throws IOException {
-        var cluster = stage.shared(Cluster.Plan.of(3));
+        // A chain of keys takes hundreds of round trips, which must not reach the time limit on an overloaded machine.
+        var cluster = stage.cluster(Cluster.Plan.of(3).with("aitta.limits.execution-time=60s"))
+                .start();
         var client = cluster.client(Duration.ofSeconds(90));
         try (var whole = create(cluster, client, "sizes-whole", 1);
                 var split = create(cluster, client, "sizes-split", 8)) {
@@ -49,8 +48,6 @@ class SplitSizesIT {
             assertThat((List<?>) split.call(mget)).hasSize(20_000).isEqualTo(whole.call(mget));
             assertThat(split.call("DBSIZE")).isEqualTo(whole.call("DBSIZE"));
         }
-        Stream.of("sizes-whole", "sizes-split").forEach(name -> client.admin()
-                .dropTable(DropTableRequest.newBuilder().setName(name).build()));
     }
 
     private static RespClient create(Cluster cluster, AittaClient client, String name, int partitions) {

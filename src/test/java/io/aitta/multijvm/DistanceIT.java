@@ -59,7 +59,12 @@ class DistanceIT {
 
     /** Sends an increment every 5 ms, so that many batches are in flight. Returns the results in the order of sending. */
     private static List<Long> incrementWithoutWaiting(AittaTable table) {
-        // The first call opens the client's session.
+        // Order holds within one stream. Until a node has responded, the client gives that node only 500 ms, and then
+        // changes nodes for a while. So the first calls are reads, which the primary serves without a commit.
+        for (int i = 0; i < 10; i++) {
+            table.get("counter").await();
+        }
+        // The first write opens the client's session.
         table.increment("counter", 0).await();
         var results = new ArrayList<AittaFuture<IncrementResult>>();
         for (int i = 0; i < INCREMENTS; i++) {

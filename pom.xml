@@ -232,7 +232,7 @@
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
 
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>test</scope></dependency>
-    <!-- deploy/soak runs the simulators without Maven. -->
+    <!-- deploy/seed-search runs the simulators without Maven. -->
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-testkit-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version><scope>test</scope></dependency>
     <dependency>
@@ -617,7 +617,7 @@
       <id>slow</id>
       <properties>
         <aitta.slow>true</aitta.slow>
-        <aitta.tests>slow | seeded</aitta.tests>
+        <aitta.tests>slow</aitta.tests>
         <aitta.its>!(fast | packaging)</aitta.its>
       </properties>
       <build>

@@ -7,17 +7,16 @@ import net.jqwik.api.lifecycle.PropertyExecutor;
 import net.jqwik.api.lifecycle.PropertyLifecycleContext;
 
 /**
- * Gives jqwik properties the seed {@link Tier#firstSeed}, as the simulations have, and adds the command that repeats a
+ * Gives jqwik properties the seed {@link Seeds#first}, as the simulations have, and adds the command that repeats a
  * failure. A property that checks the statistics of its inputs would fail for an unlucky seed, so it sets its own with
- * {@code @Property(seed = ...)}. {@code -Daitta.properties.seed=N} overrides both. The nightly run doubles the tries.
+ * {@code @Property(seed = ...)}. {@code -Daitta.seed=N} overrides both. The nightly run doubles the tries.
  */
 public final class PropertySeed implements AroundPropertyHook {
-    private static final String OVERRIDE = "aitta.properties.seed";
 
     @Override
     public PropertyExecutionResult aroundProperty(PropertyLifecycleContext context, PropertyExecutor property) {
-        String usual = context.attributes().seed().orElse(Integer.toString(Tier.firstSeed()));
-        String seed = System.getProperty(OVERRIDE, usual);
+        String usual = context.attributes().seed().orElse(Long.toString(Seeds.first()));
+        String seed = System.getProperty(Seeds.ONLY, usual);
         context.attributes().setSeed(seed);
         context.attributes().tries().ifPresent(tries -> context.attributes().setTries(Tier.amount(tries, 2 * tries)));
         var result = property.execute();
@@ -27,8 +26,7 @@ public final class PropertySeed implements AroundPropertyHook {
         var failure = result.throwable().orElse(null);
         String test = context.containerClass().getName() + "#"
                 + context.targetMethod().getName();
-        return result.mapToFailed(new AssertionError(
-                "Repeat it with\n  " + Tier.command(test, OVERRIDE + "=" + seed) + "\n" + failure, failure));
+        return result.mapToFailed(new Seeds.Failure(test, Long.parseLong(seed), failure));
     }
 
     @Override

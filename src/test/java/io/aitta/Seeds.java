@@ -1,13 +1,36 @@
 package io.aitta;
 
-import java.util.stream.LongStream;
-
 /**
  * Runs a randomized test for its seeds. In CI the seeds follow from the commit, so that each commit tries new schedules.
  * Every failure therefore names the command that repeats it, and no check may depend on the luck of a seed.
  */
 public final class Seeds {
-    private static final String ONLY = "aitta.seed";
+    /** The system property that repeats one seed. */
+    public static final String ONLY = "aitta.seed";
+
+    /** The system property with the first seed. {@code .ci/run} derives it from the sources. */
+    public static final String FIRST = "aitta.seeds.first";
+
+    /** The system property that overrides a test's number of seeds. */
+    public static final String COUNT = "aitta.seeds.count";
+
+    /** A run that has failed. Its message has the command that repeats it. */
+    @SuppressWarnings("serial")
+    public static final class Failure extends AssertionError {
+        private final long seed;
+
+        Failure(String test, long seed, Throwable cause) {
+            super(
+                    "seed " + seed + " failed. Repeat it with\n  " + Tier.command(test, ONLY + "=" + seed) + "\n"
+                            + cause,
+                    cause);
+            this.seed = seed;
+        }
+
+        public long seed() {
+            return seed;
+        }
+    }
 
     /** One run of a randomized test. All of its random choices must follow from the seed. */
     @FunctionalInterface
@@ -22,21 +45,32 @@ public final class Seeds {
         return Long.getLong(ONLY) != null;
     }
 
+    /** Whether the user or a search has said which seeds to run. */
+    static boolean areChosen() {
+        return isRepeating() || Integer.getInteger(COUNT) != null;
+    }
+
+    /** The seed at which a randomized test begins. */
+    public static long first() {
+        return Long.getLong(ONLY, Long.getLong(FIRST, 1));
+    }
+
+    /** Runs the seeds of a {@link Simulator} that is not in the fast tier. Outside a search, that is one seed. */
+    public static void each(Run run) {
+        each(1, run);
+    }
+
     /**
-     * Runs {@code count} consecutive seeds from {@link Tier#firstSeed}, or only the seed that is to be repeated. A test
+     * Runs {@code count} consecutive seeds from {@link #first}, unless the user or a search has chosen others. A test
      * that chooses among n variants by {@code seed % n} covers all of them with n seeds.
      */
     public static void each(int count, Run run) {
-        var seeds = isRepeating()
-                ? LongStream.of(Long.getLong(ONLY))
-                : LongStream.range(Tier.firstSeed(), Tier.firstSeed() + (long) count);
-        for (long seed : seeds.toArray()) {
+        long end = first() + (isRepeating() ? 1 : Integer.getInteger(COUNT, count));
+        for (long seed = first(); seed < end; seed++) {
             try {
                 run.with(seed);
             } catch (AssertionError | Exception broken) {
-                String command = Tier.command(runningTest(), ONLY + "=" + seed);
-                throw new AssertionError(
-                        "seed " + seed + " failed. Repeat it with\n  " + command + "\n" + broken, broken);
+                throw new Failure(runningTest(), seed, broken);
             }
         }
     }
@@ -68,6 +102,6 @@ public final class Seeds {
                 .walk(frames -> frames.filter(frame -> frame.getClassName().matches("io\\.aitta\\..*Test"))
                         .reduce((inner, outer) -> outer))
                 .map(frame -> frame.getClassName() + "#" + frame.getMethodName())
-                .orElseThrow();
+                .orElse("*");
     }
 }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class SeedsTest {
     @Test
     void aFailureNamesTheCommandThatRepeatsItsSeed() {
-        long second = Tier.firstSeed() + 1;
+        long second = Seeds.first() + 1;
 
         assertThatThrownBy(() -> Seeds.each(3, seed -> assertThat(seed).isLessThan(second)))
                 .hasMessageContaining("-Dtest='io.aitta.SeedsTest#aFailureNamesTheCommandThatRepeatsItsSeed'"

@@ -1,7 +1,7 @@
 package io.aitta.backup;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.backup.BackupSimulation.Bug;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -18,8 +18,9 @@ class BackupSimulationTest {
     private Path temporary;
 
     @Test
+    @Simulator(minSeeds = 6)
     void aRestoreIsExactOrFailsWithAdviceThatWorks() {
-        Seeds.each(Tier.seeds("aitta.backup.seeds", 2, 6, 20), seed -> run(seed, Bug.NONE));
+        Seeds.each(seed -> run(seed, Bug.NONE));
     }
 
     @ParameterizedTest

@@ -3,7 +3,7 @@ package io.aitta.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.backup.CutSimulation.Bug;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -21,8 +21,9 @@ class CutSimulationTest {
     private Path temporary;
 
     @Test
+    @Simulator(minSeeds = 2)
     void noRestoreAndNoExportHasHalfATransaction() {
-        Seeds.each(Tier.seeds("aitta.cut.seeds", 2, 2, 20), seed -> run(seed, Bug.NONE));
+        Seeds.each(seed -> run(seed, Bug.NONE));
     }
 
     @ParameterizedTest

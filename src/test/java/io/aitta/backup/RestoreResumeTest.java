@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.restore.Restore;
 import java.io.IOException;
@@ -20,12 +20,10 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A restore that is interrupted any number of times ends with the state that it first chose. */
-@Tag("seeded")
 class RestoreResumeTest {
     private static final List<String> TABLES = List.of("a", "b", "c");
 
@@ -76,8 +74,9 @@ class RestoreResumeTest {
     }
 
     @Test
+    @Simulator(minSeeds = 6)
     void interruptedRestoresEndWithTheStateFirstChosenWhileTheBackupGoesOn() {
-        Seeds.each(Tier.seeds("aitta.resume.seeds", 2, 6, 30), this::interruptAtRandom);
+        Seeds.each(2, this::interruptAtRandom);
     }
 
     private void interruptAtRandom(long seed) throws IOException {

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.coordinator.TurnMessage;
 import io.aitta.coordinator.TurnSummary;
 import io.aitta.kv.Evaluator.Request;
@@ -269,9 +269,9 @@ class CoordinatorTest {
     }
 
     @Test
-    @Tag("seeded")
+    @Simulator(minSeeds = 4)
     void commandsOnLargeCollectionsGiveTheRepliesAndChangesOfASinglePartition() {
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 1, 4, 16), seed -> {
+        Seeds.each(1, seed -> {
             var random = new Random(seed);
             var split = new MemoryTable(1 + random.nextInt(8));
             var single = new MemoryState();

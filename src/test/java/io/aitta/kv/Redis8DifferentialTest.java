@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class Redis8DifferentialTest {
-    private static final int SEEDS = Tier.seeds("aitta.redis.seeds", 6, 6, 12);
+    private static final int SEEDS = Tier.amount(6, 12);
     private static final int COMMANDS = 400;
     private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>|#");
 

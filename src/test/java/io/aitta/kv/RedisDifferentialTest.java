@@ -33,13 +33,13 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("slow")
 class RedisDifferentialTest {
-    private static final int SEEDS = Tier.seeds("aitta.redis.seeds", 6, 6, 12);
+    private static final int SEEDS = Tier.amount(6, 12);
     private static final int COMMANDS = 600;
     private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>");
     private static final Pattern VARIABLE = Pattern.compile("\\$([a-zA-Z])");
     private static final Set<String> UNORDERED = Set.of("smembers", "sinter", "sunion", "sdiff");
 
-    private static final int SEEDS_OF_NODE = Tier.seeds("aitta.redis.node-seeds", 1, 1, 3);
+    private static final int SEEDS_OF_NODE = Tier.amount(1, 3);
     private static final int COMMANDS_OF_NODE = Integer.getInteger("aitta.redis.node-commands", 100);
 
     @RegisterExtension

@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Simulator;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
@@ -95,6 +96,7 @@ class SemanticsPropertyTest {
     record Sent(long timestampMillis, List<byte[]> operations) {}
 
     @Property(tries = 500, shrinking = ShrinkingMode.BOUNDED)
+    @Simulator
     void everySequenceOfOperationsAgreesWithTheModel(@ForAll("steps") List<Step> steps)
             throws ReferenceModel.RejectedByModel {
         var model = new ReferenceModel();

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.SizedRequests.Form;
@@ -45,9 +45,9 @@ class SizeDifferentialTest {
     private static final int MAX_STEPS = 6;
 
     @Test
-    @Tag("seeded")
+    @Simulator(minSeeds = 8)
     void requestsOfRandomSizesGiveTheSameResults() {
-        Seeds.each(Tier.seeds("aitta.sizes.seeds", 2, 8, 24), seed -> {
+        Seeds.each(2, seed -> {
             var random = new Random(new SplittableRandom(seed).nextLong());
             compare((int) Math.pow(3_000, random.nextDouble()), seed % 2 == 0 ? PARTITIONS : 1, random);
         });

@@ -1,7 +1,7 @@
 package io.aitta.kv;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -9,26 +9,25 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs transactions across partitions in {@link TurnWorld}s, and checks that they are strictly serializable. */
-@Tag("seeded")
 @Tag("simulation")
 class TurnSimulationTest {
     private static final int MAX_TO_FIND = 1_500;
 
     @Test
+    @Simulator(minSeeds = 24, weight = 2)
     void everyHistoryIsStrictlySerializable() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 8, 24, 100), seed -> new TurnWorld(
-                        seed, TurnBug.NONE, Seeds.isRepeating())
+        Seeds.each(8, seed -> new TurnWorld(seed, TurnBug.NONE, Seeds.isRepeating())
                 .run()
                 .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
         System.out.println("In all worlds: " + counts);
     }
 
     @Test
+    @Simulator(minSeeds = 16, weight = 2)
     void forcedRecoveriesLeaveSoundPartitionsAndReportTheIncompleteTurns() {
         var counts = new TreeMap<String, Integer>();
-        Seeds.each(Tier.seeds("aitta.turns.seeds", 4, 16, 100), seed -> new TurnWorld(
-                        seed, TurnBug.NONE, Seeds.isRepeating())
+        Seeds.each(4, seed -> new TurnWorld(seed, TurnBug.NONE, Seeds.isRepeating())
                 .runWithRecoveries()
                 .forEach((what, count) -> counts.merge(what, count, Integer::sum)));
         System.out.println("In all worlds: " + counts);

@@ -3,8 +3,7 @@ package io.aitta.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
-import java.util.concurrent.atomic.LongAdder;
+import io.aitta.Simulator;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
@@ -15,8 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Simulates orchestrators and hundreds of partitions with random faults. There must never be two primaries in a term,
  * no committed entry may be lost, no step may remove a replica without another in its place, and in the end the cluster
- * must be as the planner wants it. To run more simulations: {@code -Daitta.sim.clusters=1000}; to repeat one:
- * {@code -Daitta.seed=S}.
+ * must be as the planner wants it.
  */
 @Tag("slow")
 @Tag("simulation")
@@ -28,29 +26,33 @@ class ClusterSimulationTest {
     private static final int SEEDS_FOR_A_BUG = 60;
 
     @Test
+    @Simulator(weight = 2)
     void hundredsOfPartitionsConvergeToThePlan() {
-        Seeds.each(1, seed -> check(seed, PARTITIONS));
+        Seeds.each(seed -> check(seed, PARTITIONS));
     }
 
     @Test
+    @Simulator(minSeeds = 2, weight = 2)
     void theClusterConvergesToThePlanWithoutLosingData() {
-        Seeds.each(Tier.seeds("aitta.sim.clusters", 2, 2, 8), seed -> check(seed, FEW_PARTITIONS));
+        Seeds.each(seed -> check(seed, FEW_PARTITIONS));
     }
 
     @Test
+    @Simulator(minSeeds = 4, weight = 2)
     void nodesThatLoseTheirDisksRejoinWithoutAForgottenVoteOrEntry() {
-        var rejoined = new LongAdder();
-        Seeds.each(
-                Tier.seeds("aitta.sim.clusters", 4, 4, 10),
-                seed -> rejoined.add(ClusterSimulation.runWithLostDisks(seed, 8)));
-        assertHappens("nodes have rejoined", rejoined.sum(), seed -> ClusterSimulation.runWithLostDisks(seed, 8));
+        Seeds.each(seed -> ClusterSimulation.runWithLostDisks(seed, 8));
     }
 
     @Test
+    @Simulator(minSeeds = 4, weight = 2)
     void votersMoveBetweenRegionsWithoutLosingAnEntry() {
-        var swaps = new LongAdder();
-        Seeds.each(Tier.seeds("aitta.sim.clusters", 4, 4, 8), seed -> swaps.add(swapsOfRoles(seed)));
-        assertHappens("learners and voters have swapped their roles", swaps.sum(), seed -> swapsOfRoles(seed));
+        Seeds.each(seed -> swapsOfRoles(seed));
+    }
+
+    @Test
+    void theSimulationReachesRejoinsAndSwapsOfRoles() {
+        assertHappens("nodes have rejoined", seed -> ClusterSimulation.runWithLostDisks(seed, 8));
+        assertHappens("learners and voters have swapped their roles", seed -> swapsOfRoles(seed));
     }
 
     @ParameterizedTest
@@ -80,10 +82,8 @@ class ClusterSimulationTest {
                 .count();
     }
 
-    /** The simulation must be able to reach the event. If this commit's seeds did not, fixed seeds must show that. */
-    private static void assertHappens(String event, long count, LongUnaryOperator countWithSeed) {
-        System.out.printf("%d %s%n", count, event);
-        assertThat(count > 0 || LongStream.rangeClosed(1, 10).map(countWithSeed).anyMatch(other -> other > 0))
+    private static void assertHappens(String event, LongUnaryOperator countWithSeed) {
+        assertThat(LongStream.rangeClosed(1, 10).map(countWithSeed).anyMatch(count -> count > 0))
                 .as(event)
                 .isTrue();
     }

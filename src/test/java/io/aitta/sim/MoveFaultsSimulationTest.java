@@ -3,6 +3,7 @@ package io.aitta.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
+import io.aitta.Simulator;
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.raft.Membership;
@@ -27,13 +28,13 @@ import org.junit.jupiter.params.provider.EnumSource;
 /**
  * Moves a replica, and crashes each participant of the move at each of its steps: the orchestrator, the source and the
  * target. {@link ClusterSimulationTest} chooses faults at random; this test runs every combination, each in its own
- * simulation. To run more simulations of each: {@code -Daitta.sim.faults=10}.
+ * simulation.
  */
 @Tag("slow")
 @Tag("simulation")
 class MoveFaultsSimulationTest {
     private static final long SECOND = 1_000 * Plan.MS;
-    private static final int SEEDS = Integer.getInteger("aitta.sim.faults", 1);
+
     /** With more entries than this, the log no longer has the first ones, so a new replica needs a snapshot. */
     private static final long FILLING = 20;
 
@@ -100,6 +101,7 @@ class MoveFaultsSimulationTest {
                 "MIGRATION_PHASE_CANCELLED",
                 "MIGRATION_PHASE_FAILED"
             })
+    @Simulator
     void aMoveCompletesOrRollsBackCleanlyWhicheverNodeCrashesAtAnyStep(MigrationPhase step) {
         var outcomes = new EnumMap<Move.Outcome, Integer>(Move.Outcome.class);
         for (Victim victim : Victim.values()) {
@@ -107,7 +109,7 @@ class MoveFaultsSimulationTest {
                 // Only a primary transfers its role.
                 if (step != MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER || source == Source.PRIMARY) {
                     for (Away away : Away.values()) {
-                        Seeds.each(SEEDS, seed -> {
+                        Seeds.each(seed -> {
                             outcomes.merge(outcomeOf(new Fault(step, victim, source, away, seed)), 1, Integer::sum);
                         });
                     }

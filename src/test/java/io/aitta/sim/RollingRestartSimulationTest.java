@@ -4,7 +4,7 @@ import static io.aitta.sim.MeasuredCluster.SECOND;
 import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.common.PartitionId;
 import io.aitta.history.Operation;
 import io.aitta.raft.Input;
@@ -36,8 +36,9 @@ class RollingRestartSimulationTest {
     }
 
     @Test
+    @Simulator(minSeeds = 6)
     void aStoppingNodeGetsNoPrimaryAndNoPartitionPauses() {
-        Seeds.each(Tier.seeds("aitta.sim.restarts", 3, 6, 50), seed -> new Run(seed, Bug.NONE).restartNodes());
+        Seeds.each(seed -> new Run(seed, Bug.NONE).restartNodes());
     }
 
     @Test

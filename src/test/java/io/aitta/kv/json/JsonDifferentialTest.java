@@ -51,7 +51,7 @@ class JsonDifferentialTest {
     @Test
     void randomCommandsHaveTheSameResultsAsInKvrocks() throws IOException {
         try (var kvrocks = RealRedis.startKvrocks(directory)) {
-            Seeds.each(Tier.seeds("aitta.json.seeds", 1, 2, 8), seed -> {
+            Seeds.each(Tier.amount(2, 8), seed -> {
                 random = new Random(seed);
                 var aitta = new MemoryRedis();
                 var differences = new ArrayList<String>();

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.Seeds;
+import io.aitta.Simulator;
 import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpaces;
 import io.aitta.kv.MemoryRedis;
@@ -36,7 +37,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("slow")
 @Tag("simulation")
 public class RankTreeTest {
-    private static final int SEEDS = Integer.getInteger("aitta.ranks.seeds", 2);
+
     private static final Shape TINY = new Shape(4, 3, 16);
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
     private static final TimeLimit NO_LIMIT = new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0);
@@ -59,27 +60,31 @@ public class RankTreeTest {
 
     @ParameterizedTest
     @EnumSource
+    @Simulator(minSeeds = 2)
     void ranksAgreeWithAModel(Order order) {
-        Seeds.each(SEEDS, seed -> {
-            random = new Random(seed);
-            int height = 0;
-            for (int step = 0; step < 300; step++) {
-                boolean grows = step % 150 < 90;
-                change(TINY, set -> {
-                    for (int i = random.nextInt(3); i >= 0; i--) {
-                        edit(set, order, grows);
-                    }
-                    compare(set);
-                });
-                compare(open(readOnly(state), KEY, TINY));
-                var tree = new Checker(state, KEY, TINY);
-                height = Math.max(height, tree.height);
-                assertThat(order == Order.LONG_PREFIXES || tree.largestLeaf <= TINY.leafRows())
-                        .as("seed %d, step %d: leaves are small", seed, step)
-                        .isTrue();
-            }
-            assertThat(height).isGreaterThan(3);
-        });
+        // Each seed begins with an empty set, so that it can be repeated alone.
+        Seeds.each(seed -> new RankTreeTest().growAndShrink(order, seed));
+    }
+
+    private void growAndShrink(Order order, long seed) {
+        random = new Random(seed);
+        int height = 0;
+        for (int step = 0; step < 300; step++) {
+            boolean grows = step % 150 < 90;
+            change(TINY, set -> {
+                for (int i = random.nextInt(3); i >= 0; i--) {
+                    edit(set, order, grows);
+                }
+                compare(set);
+            });
+            compare(open(readOnly(state), KEY, TINY));
+            var tree = new Checker(state, KEY, TINY);
+            height = Math.max(height, tree.height);
+            assertThat(order == Order.LONG_PREFIXES || tree.largestLeaf <= TINY.leafRows())
+                    .as("seed %d, step %d: leaves are small", seed, step)
+                    .isTrue();
+        }
+        assertThat(height).isGreaterThan(3);
     }
 
     private void edit(SortedSetValue set, Order order, boolean grows) {

@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
+import io.aitta.Simulator;
 import io.aitta.history.Linearizability;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.topology.PartitionInfo;
@@ -36,9 +37,9 @@ class MoveSimulationTest {
     }
 
     @Test
-    @Tag("nightly")
+    @Simulator(minSeeds = 2)
     void transactionsStayWholeWithOtherSeeds() {
-        Seeds.each(Integer.getInteger("aitta.moves.seeds", 10), seed -> run(seed, ShellBug.NONE));
+        Seeds.each(seed -> run(seed, ShellBug.NONE));
     }
 
     @Test

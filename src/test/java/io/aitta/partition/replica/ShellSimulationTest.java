@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.common.NodeId;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Replicas with their queues, limits, transport, snapshots and checkpoints keep the store's promises whatever happens
- * to nodes, disks and links. To run more worlds, use {@code -Daitta.shell.seeds=1000}. To repeat one of them with its
+ * to nodes, disks and links.  To repeat one of them with its
  * log, use {@code -Daitta.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
  *
  * <p>The two lowest bits of a seed say whether its world sets aside random requests, as if their rows were not in memory, and
@@ -55,8 +55,9 @@ class ShellSimulationTest {
     }
 
     @Test
+    @Simulator(minSeeds = 4, weight = 6)
     void allInvariantsHoldForEverySeed() {
-        Seeds.each(Tier.seeds("aitta.shell.seeds", 4, 4, 8), seed -> {
+        Seeds.each(seed -> {
             var trace = run(seed, ShellBug.NONE, "world");
             if (hasAll(seed, COLD_READS | DISTANCE)) {
                 // Otherwise a seed that has passed could still fail, and its failure could not be repeated.

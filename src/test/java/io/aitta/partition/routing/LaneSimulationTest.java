@@ -1,7 +1,7 @@
 package io.aitta.partition.routing;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -9,18 +9,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Lanes and evaluators keep writes in order and serve each waiter once, whatever happens between them. To run more worlds,
- * use {@code -Daitta.lanes.seeds=10000}. To repeat one of them with its trace, use {@code -Daitta.seed=S}.
+ * Lanes and evaluators keep writes in order and serve each waiter once, whatever happens between them.
+ * To repeat one of them with its trace, use {@code -Daitta.seed=S}.
  */
-@Tag("seeded")
 @Tag("simulation")
 class LaneSimulationTest {
     private static final int MAX_TO_FIND = 100;
 
     @Test
+    @Simulator(minSeeds = 25)
     void allInvariantsHoldForEverySeed() {
         var jobs = new AtomicReference<>(new LaneJobs.Counts(0, 0, 0, 0));
-        Seeds.each(Tier.seeds("aitta.lanes.seeds", 5, 25, 80), seed -> {
+        Seeds.each(5, seed -> {
             jobs.set(jobs.get().plus(new LaneWorld(seed, LaneBug.NONE, Seeds.isRepeating()).run()));
         });
         System.out.println("The jobs of all worlds: " + jobs);
@@ -28,8 +28,9 @@ class LaneSimulationTest {
 
     /** Each caller still gets one true response, the writes keep their order, and no waiter is left at a primary. */
     @Test
+    @Simulator(minSeeds = 12)
     void allGuaranteesHoldWhileBrokenLanesAreReplaced() {
-        Seeds.each(Tier.seeds("aitta.lanes.seeds", 3, 12, 40), seed -> {
+        Seeds.each(3, seed -> {
             var world = new LaneWorld(seed, LaneBug.NONE, Seeds.isRepeating());
             world.breaksLanes = true;
             world.run();

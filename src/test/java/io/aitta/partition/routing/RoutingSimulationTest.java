@@ -3,7 +3,7 @@ package io.aitta.partition.routing;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.partition.routing.RoutingWorld.Bug;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -12,15 +12,14 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Writes that move from a partition's lane to the coordinator's are applied once, and in the order of their pipeline or
- * stream. To run more worlds, use {@code -Daitta.routing.seeds=10000}.
+ * stream.
  */
-@Tag("seeded")
 @Tag("simulation")
 class RoutingSimulationTest {
     @Test
+    @Simulator(minSeeds = 50)
     void writesKeepTheirOrderAndAreAppliedOnce() {
-        Seeds.each(Tier.seeds("aitta.routing.seeds", 5, 50, 500), seed -> assertThat(
-                        new RoutingWorld(seed, Bug.NONE).run().coordinated)
+        Seeds.each(5, seed -> assertThat(new RoutingWorld(seed, Bug.NONE).run().coordinated)
                 .isPositive());
     }
 

@@ -1,7 +1,7 @@
 package io.aitta.partition.routing;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.partition.routing.SpanningWorld.Bug;
 import io.aitta.partition.routing.SpanningWorld.Weather;
 import org.junit.jupiter.api.Tag;
@@ -9,16 +9,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * A blocking command with keys in several partitions loses no wake-up and no element, and one element wakes one waiter. To run
- * more worlds, use {@code -Daitta.spanning.seeds=1000}.
+ * A blocking command with keys in several partitions loses no wake-up and no element, and one element wakes one waiter.
  */
 @Tag("simulation")
 class SpanningWaitSimulationTest {
     @ParameterizedTest
     @EnumSource
+    @Simulator(minSeeds = 10)
     void allInvariantsHoldForEverySeed(Weather weather) {
-        Seeds.each(Tier.seeds("aitta.spanning.seeds", 2, 10, 100), seed -> new SpanningWorld(seed, weather, Bug.NONE)
-                .run());
+        Seeds.each(2, seed -> new SpanningWorld(seed, weather, Bug.NONE).run());
     }
 
     @ParameterizedTest

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Lists;
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.search.query.Model.Document;
 import io.aitta.search.query.Model.Query;
 import java.util.ArrayList;
@@ -19,17 +19,16 @@ import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Compares random queries over random documents with a model that scans them. */
-@Tag("seeded")
 class SearchModelTest {
     private static final int QUERIES = 60;
 
     @Test
+    @Simulator(minSeeds = 40)
     void searchesAndAggregationsAgreeWithAModelThatScans() {
-        Seeds.each(Tier.seeds("aitta.search.seeds", 4, 40, 100), seed -> new World(seed).run(QUERIES));
+        Seeds.each(4, seed -> new World(seed).run(QUERIES));
     }
 
     @Test
@@ -42,8 +41,9 @@ class SearchModelTest {
     }
 
     @Test
+    @Simulator(minSeeds = 20)
     void aGarbledQueryGetsAReplyOrAnErrorAndNeverAnException() {
-        Seeds.each(Tier.seeds("aitta.search.seeds", 2, 20, 60), seed -> new World(seed).garble(300));
+        Seeds.each(2, seed -> new World(seed).garble(300));
     }
 
     private static final class World {

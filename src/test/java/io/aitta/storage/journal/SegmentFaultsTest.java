@@ -3,7 +3,7 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
@@ -53,8 +53,9 @@ class SegmentFaultsTest {
 
     @Test
     @Tag("slow")
+    @Simulator(minSeeds = 2)
     void theLogAgreesWithItsModelForManySeeds() {
-        Seeds.each(Tier.seeds("aitta.journal.seeds", 2, 2, 8), seed -> new Run(seed).run(60));
+        Seeds.each(seed -> new Run(seed).run(60));
     }
 
     private final class Run {

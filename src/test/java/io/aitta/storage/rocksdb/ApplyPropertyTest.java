@@ -5,6 +5,7 @@ import static io.aitta.storage.rocksdb.Writes.rows;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Simulator;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
@@ -88,6 +89,7 @@ class ApplyPropertyTest {
     }
 
     @Property(tries = 30, shrinking = ShrinkingMode.BOUNDED)
+    @Simulator
     void everyReplicaReachesTheSameState(
             @ForAll("entries") List<Entry> entries,
             @ForAll @IntRange(max = 30) int snapshotAt,
@@ -100,6 +102,7 @@ class ApplyPropertyTest {
     }
 
     @Property(tries = 50, shrinking = ShrinkingMode.BOUNDED)
+    @Simulator
     void replicasAndTheChangeFeedReachTheSameStateForEveryKindOfOperation(
             @ForAll("entriesOfAllKinds") List<Entry> entries,
             @ForAll @IntRange(max = 30) int snapshotAt,

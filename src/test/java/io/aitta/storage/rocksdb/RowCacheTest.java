@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.EvaluatorBuilder;
@@ -95,9 +95,9 @@ class RowCacheTest {
     }
 
     @Test
-    @Tag("seeded")
+    @Simulator(minSeeds = 3)
     void readersAndRocksDbAgreeWithAModel() {
-        Seeds.each(Tier.seeds("aitta.cache.seeds", 1, 3, 5), seed -> run(seed, CacheWorld.Bug.NONE));
+        Seeds.each(1, seed -> run(seed, CacheWorld.Bug.NONE));
     }
 
     @ParameterizedTest

@@ -4,6 +4,7 @@ import static io.aitta.storage.rocksdb.Writes.open;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Simulator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -57,6 +58,7 @@ class ScanPropertyTest {
     record Cell(ByteString key, ByteString value, int timeToLive) {}
 
     @Property(tries = 150)
+    @Simulator
     void allPagesTogetherMatchASortedMap(
             @ForAll("cells") List<Cell> cells,
             @ForAll("spans") KeySpan span,

@@ -3,6 +3,7 @@ package io.aitta.topology.balancer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.aitta.Simulator;
 import io.aitta.common.NodeId;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -29,6 +30,7 @@ import net.jqwik.api.Tag;
 @Tag("simulation")
 class PlannerPropertyTest {
     @Property(tries = 300)
+    @Simulator
     void everyPlanIsSafeAndConvergesInAFewRounds(@ForAll long seed) {
         PlanWorld world = messy(new Random(seed));
         String before = world.toString();
@@ -42,6 +44,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 200)
+    @Simulator
     void plansWithZonesAreSafeAndConvergeToVotersInsideTheirZones(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = messy(random);
@@ -72,6 +75,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 100)
+    @Simulator
     void planningConvergesWhicheverPartOfAPlanIsApplied(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = messy(random);
@@ -96,6 +100,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 300)
+    @Simulator
     void balancingTakesTheMinimumNumberOfMovesAtAnyConcurrency(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(4), 1 + random.nextInt(6));
@@ -116,6 +121,7 @@ class PlannerPropertyTest {
 
     /** Two thirds of the tries are discarded. With fewer tries, an unlucky seed could exceed jqwik's limit for that. */
     @Property(tries = 200)
+    @Simulator
     void balancedReplicasFollowTheWeightsWithinOne(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(60));
@@ -132,6 +138,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 100)
+    @Simulator
     void partitionsThatWantDifferentNumbersOfReplicasAreBalancedToo(@ForAll long seed) {
         var random = new Random(seed);
         PlanWorld world = healthy(random, 2 + random.nextInt(8), 1 + random.nextInt(30));
@@ -154,6 +161,7 @@ class PlannerPropertyTest {
     }
 
     @Property(tries = 100)
+    @Simulator
     void preferredPrimariesOfBalancedEqualNodesDifferByOneAtMost(@ForAll long seed) {
         var random = new Random(seed);
         int nodes = 1 + random.nextInt(8);

@@ -4,7 +4,7 @@ import static io.aitta.topology.membership.JoinerWorld.MILLI;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.topology.membership.JoinerWorld.Start;
 import io.aitta.topology.membership.RegionScenario.Takeover;
 import java.util.EnumMap;
@@ -19,13 +19,11 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Whatever has happened, five nodes end as one cluster once the network is whole ({@link JoinerWorld}). And a cluster in
  * several regions keeps the two promises of {@link io.aitta.topology.Regions} ({@link RegionScenario}).
  */
-@Tag("seeded")
 @Tag("simulation")
 class JoinerSimulationTest {
     private static final long SECOND = 1_000 * MILLI;
     private static final List<String> NODES = List.of("a", "b", "c", "d", "e");
-    private static final int SEEDS = Tier.seeds("aitta.joiner.seeds", 2, 12, 60);
-    private static final int REGION_SEEDS = Tier.seeds("aitta.regions.seeds", 2, 16, 60);
+
     /** The most seeds that it may take to find a planted bug. */
     private static final int SEEDS_FOR_A_BUG = 500;
 
@@ -34,24 +32,28 @@ class JoinerSimulationTest {
     private JoinerWorld world;
 
     @Test
+    @Simulator(minSeeds = 12)
     void nodesFormOneClusterAfterRestartsPartitionsAndAWipedDisk() {
-        Seeds.each(SEEDS, this::restartsPartitionsAndAWipedDisk);
+        Seeds.each(2, this::restartsPartitionsAndAWipedDisk);
     }
 
     @Test
+    @Simulator(minSeeds = 12)
     void aForcedClusterStopsAllOtherNodesWithData() {
-        Seeds.each(SEEDS, this::forcedRecovery);
+        Seeds.each(2, this::forcedRecovery);
     }
 
     @Test
+    @Simulator(minSeeds = 12)
     void aSurvivorThatHasMissedAFailoverKeepsItsData() {
-        Seeds.each(SEEDS, this::missedFailover);
+        Seeds.each(2, this::missedFailover);
     }
 
     @Test
+    @Simulator(minSeeds = 16)
     void regionsKeepBothPromises() {
         var takeovers = new EnumMap<Takeover, Integer>(Takeover.class);
-        Seeds.each(REGION_SEEDS, seed -> takeovers.merge(new RegionScenario(seed, plantedBug).run(), 1, Integer::sum));
+        Seeds.each(2, seed -> takeovers.merge(new RegionScenario(seed, plantedBug).run(), 1, Integer::sum));
         System.out.println("The last region of each seed: " + takeovers);
     }
 

@@ -3,7 +3,7 @@ package io.aitta.topology.membership;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.common.NodeId;
 import io.aitta.topology.membership.SeedElection.Announcement;
 import io.aitta.topology.membership.SeedElection.Port;
@@ -19,7 +19,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -182,9 +181,9 @@ class SeedElectionTest {
     }
 
     @Test
-    @Tag("seeded")
+    @Simulator(minSeeds = 400)
     void oneClusterFormsForAnyStartOrderAndDelays() {
-        Seeds.each(Tier.seeds("aitta.bootstrap.seeds", 100, 400, 1_500), seed -> {
+        Seeds.each(100, seed -> {
             var random = new Random(seed);
             var world = new World(random);
             int nodes = 2 + random.nextInt(5);

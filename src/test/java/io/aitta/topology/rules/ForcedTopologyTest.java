@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.collect.Maps;
 import io.aitta.Seeds;
+import io.aitta.Simulator;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -151,8 +152,9 @@ class ForcedTopologyTest {
 
     /** The topology and each replica stop at their own points of a random series of splits, and any replica may be missing. */
     @Test
+    @Simulator(minSeeds = 200)
     void everySlotThatTheSurvivorHasIsKeptHoweverFarItsTopologyIsBehind() {
-        Seeds.each(Integer.getInteger("aitta.forced.seeds", 200), this::forceAfterRandomSplits);
+        Seeds.each(200, this::forceAfterRandomSplits);
     }
 
     /** In this history, a child is unknown, and each known partition has split again later. */

@@ -44,7 +44,7 @@ class ExportSimulationTest extends SingleNodeFixture {
 
     @Test
     void anExportIsExactOrFailsWithAdviceThatWorks() {
-        Seeds.each(Tier.seeds("aitta.export.seeds", 3, 9, 40), seed -> {
+        Seeds.each(Tier.amount(9, 40), seed -> {
             var scenario = Scenario.values()[Math.floorMod(seed, Scenario.values().length)];
             new ExportSimulation(stage, seed, scenario, Bug.NONE).runWith(List.of(Fault.values()), seed % 4 == 0);
         });

@@ -1,7 +1,7 @@
 package io.aitta.transfer.redis;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.transfer.redis.ImportSimulation.Bug;
 import java.util.List;
 import java.util.TreeMap;
@@ -14,17 +14,18 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("simulation")
 class ImportSimulationTest {
     @Test
+    @Simulator(minSeeds = 50)
     void anImportEndsWithAnExactCopyIfItsOperatorFollowsTheAdvice() {
         var seen = new TreeMap<String, Integer>();
-        Seeds.each(
-                Tier.seeds("aitta.import.seeds", 50, 50, 200),
-                seed -> new ImportSimulation(seed, Bug.NONE, List.of(), seen).run());
+        Seeds.each(seed -> new ImportSimulation(seed, Bug.NONE, List.of(), seen).run());
+
         System.out.println(seen);
     }
 
     @Test
+    @Simulator(minSeeds = 20)
     void transactionsAcrossPartitionsAreAppliedWholeAndOnce() {
-        Seeds.each(Tier.seeds("aitta.import.seeds", 20, 20, 100), seed -> runAcrossPartitions(seed, Bug.NONE));
+        Seeds.each(seed -> runAcrossPartitions(seed, Bug.NONE));
     }
 
     @Test

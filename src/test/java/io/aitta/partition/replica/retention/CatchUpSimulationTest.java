@@ -3,7 +3,7 @@ package io.aitta.partition.replica.retention;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
-import io.aitta.Tier;
+import io.aitta.Simulator;
 import io.aitta.partition.replica.retention.CatchUpWorld.Bug;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -12,9 +12,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * The receiver of a snapshot catches up if slower writes make that possible, and otherwise the operator learns what to do. No
- * receiver stops the writes or fills the disk. To run more worlds, use {@code -Daitta.catchup.seeds=10000}.
+ * receiver stops the writes or fills the disk.
  */
-@Tag("seeded")
 @Tag("simulation")
 class CatchUpSimulationTest {
     private static final long GB = 1_000_000_000;
@@ -22,8 +21,9 @@ class CatchUpSimulationTest {
     private static final double HOUR = 3_600;
 
     @Test
+    @Simulator(minSeeds = 30)
     void allInvariantsHoldForEverySeed() {
-        Seeds.each(Tier.seeds("aitta.catchup.seeds", 3, 30, 300), seed -> run(seed, Bug.NONE));
+        Seeds.each(3, seed -> run(seed, Bug.NONE));
     }
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */

@@ -156,14 +156,14 @@ final class TurnClient {
 
     private Call call(List<Command> commands, boolean isWatching) {
         var call = new Call(id, commands, isWatching);
-        call.invokedNanos = world.nanos;
+        call.invokedNanos = world.time.nanos();
         world.calls.add(call);
         return call;
     }
 
     private void complete(Call call, List<String> replies) {
         call.replies = replies;
-        call.returnedNanos = world.nanos;
+        call.returnedNanos = world.time.nanos();
         world.trace(call::toString);
     }
 

@@ -105,8 +105,8 @@ final class TurnCoordinator {
             this.term = term;
             this.store = store;
             LongSupplier clock = () -> world.bug == TurnBug.TURN_WAITS_FOR_EVER && isEvaluating()
-                    ? begunNanos + (world.nanos - begunNanos) / 50
-                    : world.nanos;
+                    ? begunNanos + (world.time.nanos() - begunNanos) / 50
+                    : world.time.nanos();
             coordinator = new EvaluatorBuilder(store, store.applied.build())
                     .timedBy(new TimeLimit(TimeLimit.DEFAULT_NANOS, clock))
                     .sharing(memory)
@@ -125,7 +125,7 @@ final class TurnCoordinator {
 
         private void tick() {
             if (running.contains(this)) {
-                assertThat(isEvaluating() ? world.nanos - begunNanos : 0)
+                assertThat(isEvaluating() ? world.time.nanos() - begunNanos : 0)
                         .as("the time of a turn")
                         .isLessThan(MAX_TURN_NANOS);
                 if (queue.isEmpty() && coordinator.hasObsoleteWriteSets() && world.chance(0.1)) {
@@ -143,7 +143,7 @@ final class TurnCoordinator {
             }
             if (coordinator.isIdle() && !queue.isEmpty()) {
                 taken = queue.size();
-                begunNanos = world.nanos;
+                begunNanos = world.time.nanos();
                 var requests = queue.stream().map(Queued::request).toList();
                 coordinator.begin(requests, world.wallMicros(skewMillis), world.pick(List.of(2_000, 500_000)), 20);
             }

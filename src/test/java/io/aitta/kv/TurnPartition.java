@@ -90,7 +90,7 @@ final class TurnPartition {
     }
 
     private boolean isDown() {
-        return world.nanos < downUntilNanos;
+        return world.time.nanos() < downUntilNanos;
     }
 
     boolean isAtRest() {
@@ -162,7 +162,7 @@ final class TurnPartition {
             replaceLocks(Locks.newBuilder());
         } else if (world.bug == TurnBug.WRITE_SET_TWICE && order >= 0 && step.hasWrites()) {
             replaceLocks(Locks.newBuilder().setTurn(step.getWrites().getTurn()).setAll(true));
-        } else if (world.bug == TurnBug.FULL_DISK_REJECTS_WRITE_SET && world.nanos < fullUntilNanos) {
+        } else if (world.bug == TurnBug.FULL_DISK_REJECTS_WRITE_SET && world.time.nanos() < fullUntilNanos) {
             return step.toBuilder().clearWrites().build();
         } else if (world.bug == TurnBug.TIME_IS_NOT_RAISED && step.hasWrites()) {
             var writes = step.getWrites().toBuilder().clearTimestampMillis().clearTimeMicros();
@@ -189,7 +189,7 @@ final class TurnPartition {
     }
 
     private void evaluate(Request request, Reply reply) {
-        evaluator.rejectGrowth(Optional.of("the disk is full").filter(full -> world.nanos < fullUntilNanos));
+        evaluator.rejectGrowth(Optional.of("the disk is full").filter(full -> world.time.nanos() < fullUntilNanos));
         evaluator.yieldLocks(dueSplit != null);
         var result = evaluator.evaluateAtMicros(List.of(request), world.wallMicros(skewMillis), SizeLimits.BATCH, 100);
         assertThat(result.bugs()).isEmpty();
@@ -338,7 +338,7 @@ final class TurnPartition {
         }
         uncommitted.clear();
         reload();
-        downUntilNanos = Math.max(downUntilNanos, world.nanos + downNanos);
+        downUntilNanos = Math.max(downUntilNanos, world.time.nanos() + downNanos);
         world.after(downNanos, this::splitIfDue);
     }
 
@@ -356,7 +356,7 @@ final class TurnPartition {
     }
 
     void fillDisk(long nanos) {
-        fullUntilNanos = world.nanos + nanos;
+        fullUntilNanos = world.time.nanos() + nanos;
     }
 
     void split(int child, SlotRange departing) {

@@ -5,11 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.sim.VirtualTime;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
@@ -29,8 +28,6 @@ final class TurnWorld {
 
     private static final long START_MICROS = 1_700_000_000_000_000L;
     private static final int CLIENTS = 5;
-
-    private record Event(long atNanos, long number, Runnable action) {}
 
     final Random random;
     final TurnBug bug;
@@ -56,17 +53,14 @@ final class TurnWorld {
 
     boolean hasFaults = true;
     boolean hasRecoveries;
-    long nanos;
 
-    private final PriorityQueue<Event> events =
-            new PriorityQueue<>(Comparator.comparingLong(Event::atNanos).thenComparingLong(Event::number));
+    final VirtualTime time = new VirtualTime();
     private final List<TurnClient> clients =
             IntStream.range(0, CLIENTS).mapToObj(id -> new TurnClient(this, id)).toList();
     private final boolean isVerbose;
     private final double lossRate;
     private final double delayRate;
     private final int faultPauseMillis;
-    private long eventCount;
 
     // These are kept, because a blocked attempt catches what the events during its wait throw.
     private AssertionError failure;
@@ -146,12 +140,10 @@ final class TurnWorld {
 
     /** An event may call this too. It then stands for a thread that blocks while the world goes on. */
     boolean runUntil(BooleanSupplier condition, long maxMillis) {
-        long endNanos = nanos + maxMillis * MILLI;
-        while (!condition.getAsBoolean() && nanos < endNanos) {
-            var event = events.remove();
-            nanos = event.atNanos;
+        long endNanos = time.nanos() + maxMillis * MILLI;
+        while (!condition.getAsBoolean() && time.nanos() < endNanos) {
             try {
-                event.action.run();
+                time.resume();
             } catch (Invariant.Broken | AssertionError broken) {
                 failure = failure != null ? failure : new AssertionError(broken.getMessage(), broken);
             } catch (RuntimeException bug) {
@@ -203,7 +195,7 @@ final class TurnWorld {
     // ---- the network and the clocks -----------------------------------------------------------------------------
 
     void after(long delayNanos, Runnable action) {
-        events.add(new Event(nanos + delayNanos, eventCount++, action));
+        time.after(delayNanos, action);
     }
 
     /** Delivers a message never, once or twice. */
@@ -221,7 +213,7 @@ final class TurnWorld {
     }
 
     long wallMicros(long skewMillis) {
-        return START_MICROS + nanos / 1_000 + skewMillis * 1_000;
+        return START_MICROS + time.nanos() / 1_000 + skewMillis * 1_000;
     }
 
     long randomSkewMillis() {
@@ -243,7 +235,7 @@ final class TurnWorld {
 
     void trace(Supplier<String> line) {
         if (isVerbose) {
-            System.out.println(nanos / 1000 + " " + line.get());
+            System.out.println(time.nanos() / 1000 + " " + line.get());
         }
     }
 }

@@ -57,7 +57,7 @@ final class ClusterSimulation {
     /** The maximum time without progress: until another move begins, or everything is done. */
     private static final long TIMEOUT_NANOS = 60_000 * Plan.MS;
 
-    final Scheduler scheduler = new Scheduler();
+    final VirtualTime time = new VirtualTime();
     final SplittableRandom random;
     final ClusterBug bug;
     final Operations operations = new Operations();
@@ -152,7 +152,7 @@ final class ClusterSimulation {
         var world = new ClusterSimulation(random, maxSnapshotNanos, trimsLogs, bug, partitions, trace);
         world.begin();
         world.trouble.begin();
-        world.scheduler.runUntil(TROUBLE_NANOS);
+        world.time.passUntil(TROUBLE_NANOS);
         world.end();
         return world;
     }
@@ -179,7 +179,7 @@ final class ClusterSimulation {
                 world.trouble.loseDisk();
             }
         });
-        world.scheduler.runUntil(TROUBLE_NANOS);
+        world.time.passUntil(TROUBLE_NANOS);
         world.end();
         return world.trouble.rejoined();
     }
@@ -195,7 +195,7 @@ final class ClusterSimulation {
                 world.trouble.moveToOtherRegion();
             }
         });
-        world.scheduler.runUntil(TROUBLE_NANOS);
+        world.time.passUntil(TROUBLE_NANOS);
         world.end();
         return world;
     }
@@ -236,7 +236,7 @@ final class ClusterSimulation {
         nodes.values().forEach(SimNode::resume);
         nodes.values().forEach(SimNode::restart);
         // A command to pause may still be on its way, and must not arrive last.
-        scheduler.after(
+        time.after(
                 MAX_DELAY_NANOS,
                 () -> submit(new TopologyCommand.ByAdmin(AdminRequests.pauseBalancing(false), Set.of())));
         converge();
@@ -245,17 +245,17 @@ final class ClusterSimulation {
 
     private void converge() {
         // The plan is final only when dead nodes count as lost.
-        scheduler.runUntil(scheduler.now() + settings.repairAfterNanos() + 1_000 * Plan.MS);
-        long limit = scheduler.now() + TIMEOUT_NANOS;
+        time.pass(settings.repairAfterNanos() + 1_000 * Plan.MS);
+        long limit = time.nanos() + TIMEOUT_NANOS;
         long begun = topology.moves().begun();
         String left = left();
         while (!left.isEmpty()) {
-            unless(scheduler.now() < limit, "not as the plan wants it: %s", left);
-            scheduler.runUntil(scheduler.now() + 500 * Plan.MS);
+            unless(time.nanos() < limit, "not as the plan wants it: %s", left);
+            time.pass(500 * Plan.MS);
             left = left();
             if (topology.moves().begun() > begun) {
                 begun = topology.moves().begun();
-                limit = scheduler.now() + TIMEOUT_NANOS;
+                limit = time.nanos() + TIMEOUT_NANOS;
             }
         }
     }
@@ -296,7 +296,7 @@ final class ClusterSimulation {
     // ---- time and the network -----------------------------------------------------------------------------------
 
     long now() {
-        return scheduler.now();
+        return time.nanos();
     }
 
     /** Runs events until the condition is true, and no further. */
@@ -304,12 +304,12 @@ final class ClusterSimulation {
         long limit = now() + TIMEOUT_NANOS;
         while (!isSo.getAsBoolean()) {
             unless(now() < limit, "not within %d s: %s", TIMEOUT_NANOS / (1_000 * Plan.MS), what);
-            scheduler.runNext();
+            time.resume();
         }
     }
 
     void every(long nanos, Runnable action) {
-        scheduler.after(nanos, () -> {
+        time.after(nanos, () -> {
             action.run();
             every(nanos, action);
         });
@@ -317,13 +317,13 @@ final class ClusterSimulation {
 
     /** Runs an action after the delay of a message. */
     void later(Runnable action) {
-        scheduler.after(delay(), action);
+        time.after(delay(), action);
     }
 
     /** Runs an action after the delay of a command. It may take seconds while there are faults. */
     void lately(Runnable action) {
         boolean isLate = troubled && random.nextInt(10) == 0;
-        scheduler.after(isLate ? random.nextLong(4_000 * Plan.MS) : delay(), action);
+        time.after(isLate ? random.nextLong(4_000 * Plan.MS) : delay(), action);
     }
 
     private long delay() {
@@ -420,7 +420,7 @@ final class ClusterSimulation {
     /** @param isTold whether the previous orchestrator learns at once that it was replaced, or some time later */
     void nextOrchestrator(boolean isTold) {
         if (orchestrator != null) {
-            scheduler.after(isTold ? 0 : random.nextLong(8_000 * Plan.MS), orchestrator::end);
+            time.after(isTold ? 0 : random.nextLong(8_000 * Plan.MS), orchestrator::end);
         }
         List<SimNode> able = nodes.values().stream()
                 .filter(node -> node.isRunning() && reachesMeta(node))
@@ -526,7 +526,7 @@ final class ClusterSimulation {
 
     void trace(String format, Object... values) {
         if (trace != null) {
-            trace.add(scheduler.now(), format, values);
+            trace.add(time.nanos(), format, values);
         }
     }
 }

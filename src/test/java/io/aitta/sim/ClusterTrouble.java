@@ -36,7 +36,7 @@ final class ClusterTrouble {
     }
 
     void begin() {
-        world.scheduler.after(TICK_NANOS, () -> {
+        world.time.after(TICK_NANOS, () -> {
             if (world.troubled()) {
                 tick();
                 begin();
@@ -68,12 +68,12 @@ final class ClusterTrouble {
 
     private void crash(SimNode victim) {
         victim.crash();
-        world.scheduler.after(world.random.nextLong(5_000 * Plan.MS), victim::restart);
+        world.time.after(world.random.nextLong(5_000 * Plan.MS), victim::restart);
     }
 
     private void pause(SimNode victim) {
         victim.pause();
-        world.scheduler.after(world.random.nextLong(3_000 * Plan.MS), victim::resume);
+        world.time.after(world.random.nextLong(3_000 * Plan.MS), victim::resume);
     }
 
     private void cutOff() {
@@ -84,7 +84,7 @@ final class ClusterTrouble {
                 .limit(few)
                 .collect(Collectors.toSet());
         world.cutOff(some);
-        world.scheduler.after(world.random.nextLong(4_000 * Plan.MS), () -> world.cutOff(Set.of()));
+        world.time.after(world.random.nextLong(4_000 * Plan.MS), () -> world.cutOff(Set.of()));
     }
 
     /** Nodes learn late that the moves are cancelled, and still accept delayed commands for them. */
@@ -130,7 +130,7 @@ final class ClusterTrouble {
             node.rejoin();
             rejoined++;
         } else {
-            world.scheduler.after(TICK_NANOS, () -> rejoin(node, wiped));
+            world.time.after(TICK_NANOS, () -> rejoin(node, wiped));
         }
     }
 

@@ -13,7 +13,7 @@ final class FailureDetector {
     }
 
     void begin() {
-        world.scheduler.after(TICK_NANOS, () -> {
+        world.time.after(TICK_NANOS, () -> {
             for (var observer : world.everybody()) {
                 if (observer.life() == SimReplica.Life.RUNNING) {
                     world.everyNode().forEach(peer -> observe(observer, peer));

@@ -164,7 +164,7 @@ final class MeasuredCluster {
     // ---- time ---------------------------------------------------------------------------------------------------
 
     void pass(long nanos) {
-        world.scheduler.runUntil(world.now() + nanos);
+        world.time.pass(nanos);
     }
 
     /** Returns the virtual seconds until the condition was true. */

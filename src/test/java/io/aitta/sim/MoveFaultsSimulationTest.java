@@ -166,7 +166,7 @@ class MoveFaultsSimulationTest {
                         case TARGET -> world.node(target);
                     };
             victim.crash();
-            world.scheduler.after(fault.away.nanos, victim::restart);
+            world.time.after(fault.away.nanos, victim::restart);
             world.runUntil("the move ends", () -> step().isEmpty());
             var outcome = world.topology().moves().ended(id).orElseThrow().outcome();
             assertThat(outcome).isIn(fault.outcomes(!victim.isRunning()));

@@ -40,7 +40,7 @@ final class Network {
     private void deliver(NodeId from, NodeId to, PeerMessage message, long delayNanos) {
         int incarnation = world.replica(from).incarnation();
         boolean outlivesSender = world.random.nextInt(3) == 0;
-        world.scheduler.after(delayNanos, () -> {
+        world.time.after(delayNanos, () -> {
             boolean arrives =
                     outlivesSender || incarnation == world.replica(from).incarnation();
             if (arrives && !isCut(from, to)) {
@@ -64,7 +64,7 @@ final class Network {
     }
 
     boolean isCut(NodeId from, NodeId to) {
-        return !cuts.isEmpty() && !world.isCalm() && cuts.getOrDefault(new Link(from, to), 0L) > world.scheduler.now();
+        return !cuts.isEmpty() && !world.isCalm() && cuts.getOrDefault(new Link(from, to), 0L) > world.time.nanos();
     }
 
     /** Whether both can hear each other. */
@@ -73,7 +73,7 @@ final class Network {
     }
 
     void cut(NodeId from, NodeId to, long nanos) {
-        cuts.merge(new Link(from, to), world.scheduler.now() + nanos, Math::max);
+        cuts.merge(new Link(from, to), world.time.nanos() + nanos, Math::max);
     }
 
     void split(List<NodeId> side, List<NodeId> otherSide, long nanos) {

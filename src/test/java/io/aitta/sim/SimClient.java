@@ -29,7 +29,7 @@ final class SimClient {
 
     void begin() {
         long most = isReader ? world.plan.readerPauseNanos : world.plan.writerPauseNanos;
-        world.scheduler.after(world.random.nextLong(1, most + 1), () -> {
+        world.time.after(world.random.nextLong(1, most + 1), () -> {
             if (!world.isOver()) {
                 ask(operation());
             }
@@ -87,7 +87,7 @@ final class SimClient {
             var write = new WriteCall(call, world.operations.add(operation, world.random.nextInt(60)));
             travel(() -> asked.write(write));
         }
-        world.scheduler.after(
+        world.time.after(
                 TIMEOUT_NANOS,
                 () -> end(call, () -> {
                     world.history.unknown(call);
@@ -97,7 +97,7 @@ final class SimClient {
 
     private void travel(Runnable arrival) {
         if (!world.network.losesClientMessage()) {
-            world.scheduler.after(world.network.delay(), arrival);
+            world.time.after(world.network.delay(), arrival);
         }
     }
 

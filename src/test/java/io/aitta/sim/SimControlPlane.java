@@ -41,7 +41,7 @@ final class SimControlPlane {
     void report(List<PrimaryReport> news) {
         if (reports.isEmpty()) {
             long window = Math.max(settings.reportWindow().toNanos(), EpochPacing.intervalNanos(world.topology()));
-            world.scheduler.after(window, () -> {
+            world.time.after(window, () -> {
                 var all = List.copyOf(reports.values());
                 reports.clear();
                 write(List.of(new TopologyCommand.ReportPrimaries(all)));

@@ -65,7 +65,7 @@ final class SimHealth {
         members.add(member(monitor, false));
         monitor.membersChanged(members);
         gossip();
-        world.scheduler.after(JOIN_NANOS, () -> {
+        world.time.after(JOIN_NANOS, () -> {
             members.replaceAll(member -> member.process() == monitor.process() ? member(monitor, true) : member);
             gossip();
         });
@@ -76,11 +76,11 @@ final class SimHealth {
         var monitor = running.remove(node.id);
         // The peers must know when they last heard it.
         running.values().forEach(peer -> deliver(monitor, peer));
-        world.scheduler.after(
+        world.time.after(
                 RECONNECT_NANOS,
                 () -> costs.time(
                         ClusterCosts.Work.HEALTH, () -> running.values().forEach(peer -> peer.lost(node.id))));
-        world.scheduler.after(REMOVAL_NANOS, () -> {
+        world.time.after(REMOVAL_NANOS, () -> {
             members.removeIf(member -> member.process() == monitor.process());
             gossip();
         });
@@ -106,7 +106,7 @@ final class SimHealth {
         var disks = new HealthMonitor.Disks(Optional::empty, () -> 1, Duration.ofMillis(100));
         var monitor = new HealthMonitor(node.id, ++processes, disks, address -> {}, world::now);
         // The monitor catches what its listeners throw, so they only schedule the work.
-        monitor.onNodeChanged(peer -> world.scheduler.after(0, () -> {
+        monitor.onNodeChanged(peer -> world.time.after(0, () -> {
             var fault = monitor.faultOf(peer);
             unless(fault.isEmpty() || monitor.isStopping(peer), "%s reports %s", node.id, fault);
             if (running.get(node.id) == monitor) {
@@ -133,7 +133,7 @@ final class SimHealth {
 
     private void gossip() {
         for (var monitor : running.values()) {
-            world.scheduler.after(world.random.nextLong(MAX_GOSSIP_NANOS), () -> {
+            world.time.after(world.random.nextLong(MAX_GOSSIP_NANOS), () -> {
                 if (running.get(monitor.self()) == monitor) {
                     costs.time(ClusterCosts.Work.HEALTH, () -> monitor.membersChanged(members));
                 }

@@ -239,7 +239,7 @@ final class SimMember {
      */
     private void later(long delayNanos, Runnable action) {
         int born = incarnation;
-        world.scheduler.after(
+        world.time.after(
                 delayNanos,
                 () -> node.whenAwake(() -> {
                     if (born == incarnation && isRunning) {

@@ -87,7 +87,7 @@ final class SimOrchestrator {
     }
 
     private void tickSoon() {
-        world.scheduler.after(TICK_NANOS, () -> {
+        world.time.after(TICK_NANOS, () -> {
             if (!hasEnded()) {
                 if (host.isRunning()) {
                     tick();

@@ -110,7 +110,7 @@ final class SimReplica {
     }
 
     long now() {
-        return clock.at(world.scheduler.now());
+        return clock.at(world.time.nanos());
     }
 
     SimStore store() {
@@ -292,7 +292,7 @@ final class SimReplica {
      */
     private void later(long delayNanos, Runnable action) {
         int born = incarnation;
-        world.scheduler.after(delayNanos, () -> {
+        world.time.after(delayNanos, () -> {
             if (born != incarnation) {
                 return;
             }
@@ -438,7 +438,7 @@ final class SimReplica {
         boolean isScheduled = wakeScheduledFor <= wakeAt && wakeScheduledFor > now();
         if (wakeAt != Long.MAX_VALUE && !isScheduled) {
             wakeScheduledFor = wakeAt;
-            later(clock.trueNanosUntil(wakeAt, world.scheduler.now()), () -> {
+            later(clock.trueNanosUntil(wakeAt, world.time.nanos()), () -> {
                 if (core.wakeAtNanos() <= now()) {
                     tell(new Input.WakeUp());
                 }

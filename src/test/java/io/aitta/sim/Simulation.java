@@ -31,14 +31,14 @@ final class Simulation {
 
     private static final int MAX_REPLICAS = 16;
 
-    final Scheduler scheduler = new Scheduler();
+    final VirtualTime time = new VirtualTime();
     final SplittableRandom random;
     final Plan plan;
     final PlantedBug bug;
     final Network network;
     final Safety safety;
     final Operations operations = new Operations();
-    final History history = new History(scheduler::now);
+    final History history = new History(time::nanos);
 
     private final Trace trace;
     private final Trouble trouble;
@@ -89,13 +89,13 @@ final class Simulation {
 
     private void run() {
         trace("%s", plan);
-        everybody().forEach(replica -> scheduler.after(random.nextLong(20 * Plan.MS), () -> start(replica)));
+        everybody().forEach(replica -> time.after(random.nextLong(20 * Plan.MS), () -> start(replica)));
         new FailureDetector(this).begin();
         trouble.begin();
         for (int i = 0; i < plan.clients; i++) {
             new SimClient(this, "c" + i, i > 0 && i % 3 != 0).begin();
         }
-        scheduler.runUntil(plan.troubleNanos);
+        time.passUntil(plan.troubleNanos);
         recover();
         everybody().stream()
                 .filter(replica -> !lastCommitted.contains(replica.id))
@@ -118,13 +118,13 @@ final class Simulation {
         }
         everybody().forEach(this::start);
         var last = new LastWrite();
-        long limit = scheduler.now() + RECOVERY_NANOS;
+        long limit = time.nanos() + RECOVERY_NANOS;
         while (!(last.doneAt != null && agree(last.doneAt))) {
-            unless(scheduler.now() < limit, "no agreement in time; last write at %s; %s", last.doneAt, describe());
+            unless(time.nanos() < limit, "no agreement in time; last write at %s; %s", last.doneAt, describe());
             if (last.doneAt == null && !last.isInProgress) {
                 primary().ifPresent(last::ask);
             }
-            scheduler.runUntil(scheduler.now() + 50 * Plan.MS);
+            time.pass(50 * Plan.MS);
         }
     }
 
@@ -142,9 +142,9 @@ final class Simulation {
     }
 
     private void checkSilence() {
-        scheduler.runUntil(scheduler.now() + QUIET_NANOS);
+        time.pass(QUIET_NANOS);
         long before = network.sent();
-        scheduler.runUntil(scheduler.now() + QUIET_NANOS);
+        time.pass(QUIET_NANOS);
         unless(network.sent() == before, "%s messages in an idle group; %s", network.sent() - before, describe());
         for (var node : lastCommitted.all()) {
             unless(replica(node).isIdle(), "%s wants to be woken in an idle group; %s", node, describe());
@@ -177,7 +177,7 @@ final class Simulation {
             isInProgress = true;
             primary.write(this);
             // The write may be lost if its primary has been replaced.
-            scheduler.after(1000 * Plan.MS, () -> isInProgress = false);
+            time.after(1000 * Plan.MS, () -> isInProgress = false);
         }
 
         @Override
@@ -260,7 +260,7 @@ final class Simulation {
                 && (!wiped.contains(replica.id) || bug == PlantedBug.FOUND_AGAIN_WITHOUT_DATA);
         if (bootstraps) {
             int life = replica.incarnation();
-            scheduler.after(random.nextLong(20 * Plan.MS), () -> {
+            time.after(random.nextLong(20 * Plan.MS), () -> {
                 if (replica.incarnation() == life) {
                     replica.tell(new Input.Bootstrap(initialVoters));
                 }
@@ -292,14 +292,14 @@ final class Simulation {
     }
 
     void restartSoon(SimReplica replica) {
-        scheduler.after(random.nextLong(30 * Plan.MS), () -> start(replica));
+        time.after(random.nextLong(30 * Plan.MS), () -> start(replica));
     }
 
     void restartLater(SimReplica replica) {
         if (random.nextInt(3) > 0) {
             restartSoon(replica);
         } else {
-            scheduler.after(random.nextLong(1000 * Plan.MS), () -> start(replica));
+            time.after(random.nextLong(1000 * Plan.MS), () -> start(replica));
         }
     }
 
@@ -309,7 +309,7 @@ final class Simulation {
         for (var node : lastCommitted.all()) {
             if (!membership.contains(node)) {
                 wanted.remove(node);
-                scheduler.after(random.nextLong(500 * Plan.MS), () -> retire(replica(node)));
+                time.after(random.nextLong(500 * Plan.MS), () -> retire(replica(node)));
             }
         }
         lastCommitted = membership;
@@ -384,7 +384,7 @@ final class Simulation {
             everybody().stream()
                     .filter(other -> other != victim && other.suspected.add(victim.id))
                     .forEach(other -> other.tell(new Input.PeerUnreachable(victim.id)));
-            scheduler.after(random.nextLong(30 * Plan.MS), () -> {
+            time.after(random.nextLong(30 * Plan.MS), () -> {
                 start(victim);
                 everybody().stream().filter(other -> other != victim).forEach(other -> {
                     other.suspected.remove(victim.id);
@@ -413,7 +413,7 @@ final class Simulation {
 
     void trace(String format, Object... values) {
         if (trace != null) {
-            trace.add(scheduler.now(), format, values);
+            trace.add(time.nanos(), format, values);
         }
     }
 }

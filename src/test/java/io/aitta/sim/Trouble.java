@@ -24,7 +24,7 @@ final class Trouble {
     }
 
     void begin() {
-        world.scheduler.after(TICK_NANOS, () -> {
+        world.time.after(TICK_NANOS, () -> {
             if (!world.isOver()) {
                 if (world.troubled()) {
                     tick();
@@ -129,7 +129,7 @@ final class Trouble {
     /** Crashes the victim after the delay, unless the victim has restarted or the faults have ended by then. */
     private void crashAfter(long delayNanos, SimReplica victim, Consumer<SimReplica> restart) {
         int incarnation = victim.incarnation();
-        world.scheduler.after(delayNanos, () -> {
+        world.time.after(delayNanos, () -> {
             if (world.troubled() && victim.incarnation() == incarnation) {
                 victim.crash(true);
                 restart.accept(victim);
@@ -163,7 +163,7 @@ final class Trouble {
         victim.pause();
         long most =
                 world.random.nextBoolean() ? 30 * Plan.MS : 4 * plan.config().leaseNanos();
-        world.scheduler.after(world.random.nextLong(most), victim::resume);
+        world.time.after(world.random.nextLong(most), victim::resume);
     }
 
     /** Separates some nodes from the others, or cuts some links in one direction only. */
@@ -236,12 +236,12 @@ final class Trouble {
         // The recovery drops the spared voters too. Together with the returning voters, they must remain a minority.
         int returning = Math.min(lost.size(), tooFew + 1 - spared);
         lost.subList(0, world.random.nextInt(returning + 1))
-                .forEach(node -> world.scheduler.after(
+                .forEach(node -> world.time.after(
                         world.random.nextLong(2000 * Plan.MS), () -> returnFromTheDead(world.replica(node))));
     }
 
     private void recoverByForce(SimReplica survivor) {
-        world.scheduler.after(25 * Plan.MS, () -> {
+        world.time.after(25 * Plan.MS, () -> {
             if (world.hasLostMajority()) {
                 survivor.tell(new Input.Recover(Term.ZERO));
                 recoverByForce(survivor);
@@ -255,7 +255,7 @@ final class Trouble {
      */
     private void returnFromTheDead(SimReplica replica) {
         if (world.hasLostMajority()) {
-            world.scheduler.after(25 * Plan.MS, () -> returnFromTheDead(replica));
+            world.time.after(25 * Plan.MS, () -> returnFromTheDead(replica));
         } else {
             world.found(replica);
         }
@@ -290,12 +290,11 @@ final class Trouble {
             case 2, 3 -> {
                 // One replica has not heard from the primary for long, so its promise not to vote for others has ended.
                 world.network.cut(primary.id, any().id, 6 * lease);
-                world.scheduler.after(
-                        lease + lease / 4, () -> isolateOnceLeased(primary, world.scheduler.now() + 3 * lease));
+                world.time.after(lease + lease / 4, () -> isolateOnceLeased(primary, world.time.nanos() + 3 * lease));
             }
             default -> {
                 primary.pause();
-                world.scheduler.after(lease + world.random.nextLong(2 * lease), primary::resume);
+                world.time.after(lease + world.random.nextLong(2 * lease), primary::resume);
             }
         }
     }
@@ -303,13 +302,13 @@ final class Trouble {
     /** Isolates the primary as soon as most of its lease is left. */
     private void isolateOnceLeased(SimReplica primary, long limitNanos) {
         long lease = plan.config().leaseNanos();
-        if (world.scheduler.now() > limitNanos || !primary.isPrimary()) {
+        if (world.time.nanos() > limitNanos || !primary.isPrimary()) {
             return;
         }
         if (primary.status().leaseUntilNanos() - primary.now() > lease - lease / 4) {
             isolate(primary, 2 * lease);
         } else {
-            world.scheduler.after(2 * Plan.MS, () -> isolateOnceLeased(primary, limitNanos));
+            world.time.after(2 * Plan.MS, () -> isolateOnceLeased(primary, limitNanos));
         }
     }
 
@@ -326,7 +325,7 @@ final class Trouble {
     }
 
     private void soon(Runnable action) {
-        world.scheduler.after(world.random.nextLong(4 * Plan.MS), () -> {
+        world.time.after(world.random.nextLong(4 * Plan.MS), () -> {
             if (world.troubled()) {
                 action.run();
             }

@@ -1,14 +1,16 @@
 package io.aitta.sim;
 
-import java.util.Comparator;
 import java.util.PriorityQueue;
 
-/** A clock that advances only when a test says so, and the events that are scheduled on it. Used by one thread. */
+/**
+ * The scheduler of all simulators: a clock that advances only when a test says so, and the events that are scheduled on it. Events
+ * of the same time run in the order in which they were scheduled. Used by one thread.
+ */
 public final class VirtualTime {
     /** A scheduled action. */
     public final class Event {
         private final long atNanos;
-        private final long command = lastCommand++;
+        private final long number = scheduled++;
         private Runnable action;
 
         private Event(long atNanos, Runnable action) {
@@ -29,9 +31,9 @@ public final class VirtualTime {
     }
 
     private final PriorityQueue<Event> events = new PriorityQueue<>(
-            Comparator.<Event>comparingLong(event -> event.atNanos).thenComparingLong(event -> event.command));
+            (a, b) -> a.atNanos != b.atNanos ? Long.compare(a.atNanos, b.atNanos) : Long.compare(a.number, b.number));
     private long nowNanos;
-    private long lastCommand;
+    private long scheduled;
 
     /** Nanoseconds since the beginning. */
     public long nanos() {
@@ -46,11 +48,20 @@ public final class VirtualTime {
 
     /** Advances the time, and runs the events that are due. */
     public void pass(long nanos) {
-        long end = nowNanos + nanos;
+        passUntil(nowNanos + nanos);
+    }
+
+    /** Advances the time to {@code end}, in nanoseconds since the beginning, and runs the events that are due. */
+    public void passUntil(long end) {
         while (!events.isEmpty() && events.peek().atNanos <= end) {
             resume();
         }
         nowNanos = Math.max(nowNanos, end);
+    }
+
+    /** Whether {@link #resume} may be called. Cancelled events count until their time. */
+    public boolean hasEvents() {
+        return !events.isEmpty();
     }
 
     /** Advances to the next event and runs it. @throws IllegalStateException if there is none */

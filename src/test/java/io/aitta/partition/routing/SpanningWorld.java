@@ -15,16 +15,16 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.sim.VirtualTime;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
@@ -63,18 +63,15 @@ final class SpanningWorld {
     private static final ByteString LANE = ByteString.copyFromUtf8("lane");
     private static final List<String> KEYS = List.of("a", "b", "c");
 
-    private record Event(long atMillis, long order, Runnable action) {}
-
     private final Random random;
     private final Weather weather;
     private final Bug planted;
-    private final PriorityQueue<Event> events =
-            new PriorityQueue<>(Comparator.comparingLong(Event::atMillis).thenComparingLong(Event::order));
+    private final VirtualTime time = new VirtualTime();
     private final Map<String, Partition> partitions = new TreeMap<>();
     private final List<Client> clients = new ArrayList<>();
     private final List<String> pushed = new ArrayList<>();
     private final List<String> received = new ArrayList<>();
-    private long nowMillis = 1;
+
     private long scheduled;
     private int repeatedAttempts;
 
@@ -155,19 +152,24 @@ final class SpanningWorld {
     private void settle() {
         boolean hasTimers = weather == Weather.DEADLY && planted != Bug.RESERVATION_NEVER_ENDS;
         do {
-            for (Event next; (next = events.poll()) != null; next.action.run()) {
-                nowMillis = next.atMillis;
+            while (time.hasEvents()) {
+                time.resume();
                 assertThat(scheduled).as("events, which must come to an end").isLessThan(1_000_000);
             }
             if (hasTimers) {
                 partitions.values().forEach(Partition::tick);
             }
-        } while (!events.isEmpty()
+        } while (time.hasEvents()
                 || hasTimers && partitions.values().stream().anyMatch(each -> each.evaluator.hasAskedLane()));
     }
 
     private void after(long millis, Runnable action) {
-        events.add(new Event(nowMillis + millis, ++scheduled, action));
+        scheduled++;
+        time.after(TimeUnit.MILLISECONDS.toNanos(millis), action);
+    }
+
+    private long nowMillis() {
+        return 1 + TimeUnit.NANOSECONDS.toMillis(time.nanos());
     }
 
     private String anyKey() {
@@ -205,8 +207,8 @@ final class SpanningWorld {
 
         /** Delays an action as the lane would, which keeps the order. */
         void send(Runnable action) {
-            lastArrivalMillis = Math.max(lastArrivalMillis, nowMillis + random.nextInt(8));
-            after(lastArrivalMillis - nowMillis, action);
+            lastArrivalMillis = Math.max(lastArrivalMillis, nowMillis() + random.nextInt(8));
+            after(lastArrivalMillis - nowMillis(), action);
         }
 
         Wait.Builder waiter(int id) {
@@ -215,8 +217,8 @@ final class SpanningWorld {
 
         /** Commits an operation, and passes on the deliveries of the same entry. */
         Outcome run(byte[] operation) {
-            evaluator.poll(waiter(0).build(), nowMillis);
-            var result = evaluator.evaluate(List.of(operation), nowMillis, Long.MAX_VALUE);
+            evaluator.poll(waiter(0).build(), nowMillis());
+            var result = evaluator.evaluate(List.of(operation), nowMillis(), Long.MAX_VALUE);
             assertThat(result.bugs()).isEmpty();
             store.apply(result.entry());
             evaluator.applied();

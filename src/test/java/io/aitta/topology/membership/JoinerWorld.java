@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Seeds;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.sim.VirtualTime;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.BootstrapCluster;
 import io.aitta.topology.membership.IncomingCalls.Identity;
@@ -20,7 +21,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -46,12 +46,10 @@ final class JoinerWorld {
         OVERRIDING
     }
 
-    private record Event(long at, long number, Runnable action) {}
-
     /** One process of a node. Its clock begins at 1, as that of the real actor does. */
     final class Run {
         final Machine machine;
-        final long startedAt = now;
+        final long startedAt = now();
         final boolean isOverridden;
         final Joiner joiner;
         final IncomingCalls calls;
@@ -73,7 +71,7 @@ final class JoinerWorld {
 
         boolean isFenced;
         /** When it last was no member, or reached a full member. */
-        long accompaniedAt = now;
+        long accompaniedAt = now();
         /** The newest topology that an orchestrator has spread to it. A topology on disk is not spread. */
         Topology published = Topology.EMPTY;
         /** Null unless it runs a working orchestrator. */
@@ -93,7 +91,7 @@ final class JoinerWorld {
                     cluster,
                     () -> machine.topology,
                     () -> members.size(),
-                    () -> now);
+                    time::nanos);
         }
 
         boolean isAlive() {
@@ -115,7 +113,7 @@ final class JoinerWorld {
                             addressOf(members.get(0).machine.name));
             boolean hasLeft = isRemoved || machine.successor != null;
             return new Situation(
-                    now - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
+                    now() - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
         }
 
         private static Set<String> addresses(List<Run> runs) {
@@ -141,12 +139,10 @@ final class JoinerWorld {
     final GroupModel groups = new GroupModel(this);
     final FencePromise promise = new FencePromise();
 
-    private final PriorityQueue<Event> events =
-            new PriorityQueue<>(Comparator.comparingLong(Event::at).thenComparingLong(Event::number));
+    private final VirtualTime time = new VirtualTime();
     private final Map<String, Long> lastArrivals = new HashMap<>();
     private final boolean isTracing = Seeds.isRepeating();
-    private long now;
-    private long scheduled;
+
     private int clusters;
 
     /** The machines have bootstrapped a cluster, with {@code _meta} on the first three, and are down. */
@@ -165,17 +161,11 @@ final class JoinerWorld {
     }
 
     long now() {
-        return now;
+        return time.nanos();
     }
 
     void runFor(long nanos) {
-        long end = now + nanos;
-        while (!events.isEmpty() && events.peek().at() <= end) {
-            var event = events.remove();
-            now = event.at();
-            event.action().run();
-        }
-        now = end;
+        time.pass(nanos);
     }
 
     List<Run> runs() {
@@ -194,7 +184,7 @@ final class JoinerWorld {
 
     void trace(String format, Object... arguments) {
         if (isTracing) {
-            System.out.printf("%8.1f %s%n", now / 1e9, String.format(format, arguments));
+            System.out.printf("%8.1f %s%n", now() / 1e9, String.format(format, arguments));
         }
     }
 
@@ -220,7 +210,7 @@ final class JoinerWorld {
     void kill(Machine machine) {
         if (machine.run != null) {
             trace("%s exits", machine);
-            machine.run.endedAt = now;
+            machine.run.endedAt = now();
             machine.run = null;
         }
     }
@@ -242,7 +232,7 @@ final class JoinerWorld {
         machine.topology = Topology.EMPTY;
         machine.successor = null;
         machine.logs.clear();
-        machine.incarnation = machine.name + "-at-" + now;
+        machine.incarnation = machine.name + "-at-" + now();
     }
 
     void cut(List<Machine> some) {
@@ -265,7 +255,7 @@ final class JoinerWorld {
     /** Makes the node's next process start in another cluster. */
     void replace(Machine machine, Topology successor) {
         trace("%s adopts %s", machine, successor);
-        promise.replaced(machine, now);
+        promise.replaced(machine, now());
         machine.successor = successor;
     }
 
@@ -346,7 +336,7 @@ final class JoinerWorld {
     private void step(Run run) {
         after(STEP, run, () -> step(run));
         if (run.members.isEmpty()) {
-            run.accompaniedAt = now;
+            run.accompaniedAt = now();
             return;
         }
         pekko.step(run);
@@ -402,8 +392,8 @@ final class JoinerWorld {
     void send(Run from, String address, Consumer<Run> delivery) {
         var to = at(address).run;
         if (to != null && areLinked(from.machine, to.machine)) {
-            long at = lastArrivals.merge(from.machine.name + " " + address, now + delay(), Math::max);
-            after(at - now, to, () -> delivery.accept(to));
+            long at = lastArrivals.merge(from.machine.name + " " + address, now() + delay(), Math::max);
+            after(at - now(), to, () -> delivery.accept(to));
         }
     }
 
@@ -420,6 +410,6 @@ final class JoinerWorld {
     }
 
     private void after(long nanos, Runnable action) {
-        events.add(new Event(now + nanos, scheduled++, action));
+        time.after(nanos, action);
     }
 }

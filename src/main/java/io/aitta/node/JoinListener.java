@@ -23,7 +23,7 @@ import java.util.function.Consumer;
 record JoinListener(
         String ownHost,
         Lifecycle lifecycle,
-        Node.ClusterParts cluster,
+        ClusterLink cluster,
         Optional<ForcedRecovery> forcing,
         FailoverAgent failover,
         BooleanSupplier nodeHasData,

@@ -4,6 +4,7 @@ import io.aitta.api.AdmissionControl;
 import io.aitta.api.Call;
 import io.aitta.api.PekkoHttpClasses;
 import io.aitta.api.RequestRecorder;
+import io.aitta.api.Routing;
 import io.aitta.api.grpc.GrpcServer;
 import io.aitta.api.http.ApiRoute;
 import io.aitta.api.http.DashboardRoutes;
@@ -26,7 +27,6 @@ import io.aitta.config.RedisSettings;
 import io.aitta.config.Settings;
 import io.aitta.config.SettingsReport;
 import io.aitta.metrics.Metrics;
-import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.watch.ChangeTails;
@@ -55,9 +55,8 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
     record Backend(
             NodeId self,
             ActorSystem<Void> system,
-            LocalReplicas replicas,
-            TopologyPlacements placements,
-            Node.RoutingParts routing,
+            DataPlane data,
+            Routing tables,
             Function<Call, Admin> admin,
             AdmissionControl admission,
             Metrics metrics,
@@ -73,15 +72,18 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
      */
     static Servers open(Settings settings, Security security, Backend node, Lifecycle lifecycle) {
         var system = node.system();
-        var parts = node.routing();
-        var router = parts.router();
+        var data = node.data();
+        var router = data.router();
         var scripts = new ScriptRegistry(router);
-        var keyBrowser = new KeyBrowser(router, scripts, parts.tables(), settings.limits());
+        var keyBrowser = new KeyBrowser(router, scripts, node.tables(), settings.limits());
         var settingsReport = new SettingsReport(settings.config());
         var logLevels = new LogLevels();
         var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
         var changes = new ChangeTails(
-                router, node.placements(), bulk, node.replicas().resources().heap());
+                router,
+                data.context().placements(),
+                bulk,
+                data.context().replicas().resources().heap());
         var clients = NodeSystem.startForClients(settings.config());
         lifecycle.opened(() -> NodeSystem.stop(clients));
         CriticalActors.watchSystem(system, clients);
@@ -95,24 +97,24 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 new GrpcServer.Services(
                         router,
                         changes,
-                        parts.pubSub().committed(),
+                        data.pubSub().committed(),
                         scripts,
-                        parts.tables(),
+                        node.tables(),
                         node.admin(),
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
                         node.health()::isReady,
                         node.metrics())));
-        var cursors = new Cursors(node.self(), parts.calls());
+        var cursors = new Cursors(node.self(), data.calls());
         NodeSystem.spawn(system, cursors.lookups(), Cursors.ACTOR);
         var forRedis = new NodeServices(
                 node.self(),
                 router,
                 changes,
-                parts.pubSub(),
+                data.pubSub(),
                 scripts,
                 cursors,
                 node.admin(),
-                parts.tables(),
+                node.tables(),
                 node.admission(),
                 node.metrics(),
                 settings.grpc().defaultDeadline(),

@@ -1,6 +1,8 @@
 /**
  * Assembles a node from all other packages, and handles its lifecycle: startup, probes, faults, recovery, shutdown.
- * Start at {@link io.aitta.node.AittaNode}, the public entry point; {@code Node.start()} lists the startup steps.
+ * Start at {@link io.aitta.node.AittaNode}, the public entry point; the constructor of {@code Node} lists the parts:
+ * {@code NodeBase}, {@code ClusterLink}, {@code DataPlane}, {@code Frontend}, {@code Reporting} and {@code ControlPlane}.
+ * The data plane runs on an {@code Environment}, which the simulator of real replicas replaces.
  *
  * <p>The store and the journal report corrupt data to {@code Corruption}, and there is a single way to recover. When
  * all other voters confirm that they are intact and in their primary's term, {@code CorruptionRecovery} suspends the

@@ -8,6 +8,9 @@ import java.util.function.Consumer;
 
 /** Serves the reads that take too long for a replica's thread: pages of scans, counts and changes. Thread-safe. */
 public interface BulkReader {
+    /** Serves no read. */
+    BulkReader NONE = (replica, query, level, deadlineNanos, then) -> false;
+
     /**
      * Starts a read if the replica may serve it now. Does not block.
      *

@@ -67,8 +67,8 @@ final class IncomingSnapshot {
 
     IncomingSnapshot(ActorContext<ReplicaLog.Command> context, ReplicaContext replicaContext, LocalReplica local) {
         this.context = context;
-        this.snapshots = replicaContext.snapshots();
-        this.limits = replicaContext.snapshotLimits();
+        this.snapshots = replicaContext.peers().snapshots();
+        this.limits = replicaContext.tuning().snapshots();
         this.metrics = replicaContext.metrics();
         this.local = local;
     }

@@ -67,6 +67,6 @@ final class LockWatch {
         // node that is reachable but has lost its replica.
         node.placements()
                 .nodesFor(coordinator, node.reachesReplicaOf(coordinator).or(node.self()::equals))
-                .forEach(holder -> node.refs().of(coordinator, holder).tell(write));
+                .forEach(holder -> node.peers().refs().of(coordinator, holder).tell(write));
     }
 }

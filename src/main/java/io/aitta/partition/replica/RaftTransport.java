@@ -7,7 +7,7 @@ import io.aitta.common.round.Round;
 import io.aitta.health.HealthMonitor;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.MessageBatch.Envelope;
-import io.aitta.partition.transport.PeerConnections;
+import io.aitta.partition.transport.PeerNetwork;
 import io.aitta.raft.PeerMessage;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
@@ -44,11 +44,7 @@ public final class RaftTransport {
     private final Runnable flush = this::flush;
 
     /** Starts the connections, and from now on tells the replicas when the health of a node changes. */
-    public static RaftTransport start(
-            PeerConnections.Identity identity,
-            LocalReplicas replicas,
-            HealthMonitor health,
-            PeerConnections connections) {
+    public static RaftTransport start(LocalReplicas replicas, HealthMonitor health, PeerNetwork connections) {
         var transport = new RaftTransport(health.self(), replicas, health::nodes, connections::send);
         health.onNodeChanged(node -> {
             // Before the replicas hear of the change, and one of them takes over from a stuck primary.
@@ -60,7 +56,7 @@ public final class RaftTransport {
             }
         });
         replicas.resources().stalls().onChange(health::tick);
-        connections.start(identity, health, batch -> {
+        connections.start(batch -> {
             transport.receive(batch);
             if (batch.isBulk()) {
                 // Otherwise the journal would queue copies of a large entry from every other node at once.

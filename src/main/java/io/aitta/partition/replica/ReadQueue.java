@@ -327,7 +327,7 @@ final class ReadQueue {
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =
                 result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));
-        return context.bulkReads().tryStart(local, read.query(), level, read.deadlineNanos(), then);
+        return context.storage().bulkReads().tryStart(local, read.query(), level, read.deadlineNanos(), then);
     }
 
     /**
@@ -336,7 +336,7 @@ final class ReadQueue {
      */
     private void requeue(Replica.Read read) {
         if (read.hops() < Replica.MAX_HOPS) {
-            read.forward(context.refs().of(local.id(), local.node()));
+            read.forward(context.peers().refs().of(local.id(), local.node()));
         } else {
             read.reject(ErrorReason.NO_PRIMARY, "no replica of " + local.id() + " stayed fresh enough during the read");
         }

@@ -409,7 +409,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             reportedTerm = status.term();
             restartAfter = RESTART_MIN;
             replicaContext.metrics().elected();
-            replicaContext.onPrimary().accept(id, status.term());
+            replicaContext.observers().onPrimary().accept(id, status.term());
         }
     }
 
@@ -465,7 +465,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void announceResignation(Status resigned) {
         for (var peer : resigned.membership().all()) {
             if (!peer.equals(replicaContext.self())) {
-                replicaContext.transport().post(id, peer, new PeerMessage.Resigned(resigned.term()));
+                replicaContext.peers().raft().post(id, peer, new PeerMessage.Resigned(resigned.term()));
             }
         }
     }

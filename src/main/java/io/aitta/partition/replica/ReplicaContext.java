@@ -16,34 +16,51 @@ import java.time.Duration;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 
-/**
- * The node's services that its replicas use.
- *
- * @param onPrimary called for every term in which a replica of this node became primary with a majority
- * @param jitter random numbers for election delays
- */
+/** The node's services that its replicas use. */
 public record ReplicaContext(
         NodeId self,
-        RaftConfig replication,
-        ReplicaLimits limits,
-        SnapshotLimits snapshotLimits,
-        Store store,
-        Binlogs binlogs,
         LocalReplicas replicas,
-        BulkReader bulkReads,
-        ClusterHealth health,
-        SnapshotTransport snapshots,
         Placements placements,
-        ReplicaRefs refs,
-        RaftTransport transport,
-        BiConsumer<PartitionId, Term> onPrimary,
-        Jitter jitter,
-        ReplicaMetrics metrics) {
+        Tuning tuning,
+        Storage storage,
+        Peers peers,
+        Observers observers) {
     /** The dispatcher for replicas and for the rest of the write path. */
     public static final String DISPATCHER = "aitta.replica-dispatcher";
 
     /** The dispatcher for bulk reads and writes of the store. */
     public static final String BULK_DISPATCHER = "aitta.bulk-dispatcher";
+
+    /** @param jitter random numbers for election delays */
+    public record Tuning(RaftConfig replication, Jitter jitter, ReplicaLimits limits, SnapshotLimits snapshots) {}
+
+    public record Storage(Store store, Binlogs binlogs, BulkReader bulkReads) {}
+
+    /** The health of other nodes, and the transports to their replicas. */
+    public record Peers(ClusterHealth health, ReplicaRefs refs, RaftTransport raft, SnapshotTransport snapshots) {}
+
+    /** @param onPrimary called for every term in which a replica of this node became primary with a majority */
+    public record Observers(BiConsumer<PartitionId, Term> onPrimary, ReplicaMetrics metrics) {}
+
+    public ReplicaLimits limits() {
+        return tuning.limits();
+    }
+
+    public Store store() {
+        return storage.store();
+    }
+
+    public Binlogs binlogs() {
+        return storage.binlogs();
+    }
+
+    public ClusterHealth health() {
+        return peers.health();
+    }
+
+    public ReplicaMetrics metrics() {
+        return observers.metrics();
+    }
 
     public LocalSplits splits() {
         return new LocalSplits(this);
@@ -51,12 +68,12 @@ public record ReplicaContext(
 
     /** Whether {@code node} is a reachable node other than this node. */
     public boolean reaches(NodeId node) {
-        return !node.equals(self) && health.isReachable(node);
+        return !node.equals(self) && health().isReachable(node);
     }
 
     /** Selects the other nodes to which requests for a partition can be sent. */
     public Predicate<NodeId> reachesReplicaOf(PartitionId partition) {
-        return node -> reaches(node) && !health.isStuck(node, partition);
+        return node -> reaches(node) && !health().isStuck(node, partition);
     }
 
     /**

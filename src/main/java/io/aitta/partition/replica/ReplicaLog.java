@@ -460,10 +460,10 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         }
         durable.log().fill(begin.entries());
         raft = new RaftNode(
-                replicaContext.replication(),
+                replicaContext.tuning().replication(),
                 replicaContext.self(),
                 durable,
-                replicaContext.jitter(),
+                replicaContext.tuning().jitter(),
                 SafetyRules.RAFT);
         publisher = new StatusPublisher(raft, replicaContext, local, proposer, context.getSelf());
         phase = Phase.STARTING;
@@ -673,7 +673,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private void send(List<Ready.Outgoing> messages) {
         publisher.revokeLease();
         for (var outgoing : messages) {
-            replicaContext.transport().post(id, outgoing.to(), outgoing.message());
+            replicaContext.peers().raft().post(id, outgoing.to(), outgoing.message());
         }
     }
 

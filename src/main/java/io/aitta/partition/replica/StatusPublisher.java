@@ -108,7 +108,7 @@ final class StatusPublisher {
                 applied,
                 committed);
         long leasedSinceNanos =
-                now.leasedSinceNanos(replicaContext.replication().leaseNanos());
+                now.leasedSinceNanos(replicaContext.tuning().replication().leaseNanos());
         return new Open(now, leasedSinceNanos, proposer.isSplitting(), proposer.mayOverlap(), transferBegunNanos);
     }
 

@@ -213,7 +213,7 @@ final class WaitingRequests {
         var published = local.progress().open();
         return published != null
                 && published.batchesMayOverlap()
-                && uncommitted < replicaContext.replication().maxUncommitted()
+                && uncommitted < replicaContext.tuning().replication().maxUncommitted()
                 && (writes.hasFullBatch() || local.pipelining.allowsAnother(uncommitted, local.nowNanos()));
     }
 
@@ -385,7 +385,7 @@ final class WaitingRequests {
         if (!ticked && (writes.hopsOfFirst() >= HOPS_WITHOUT_PAUSE || reads.hopsOfFirst() >= HOPS_WITHOUT_PAUSE)) {
             return;
         }
-        var entity = replicaContext.refs().of(id, primary);
+        var entity = replicaContext.peers().refs().of(id, primary);
         writes.drain(write -> forward(write, entity));
         reads.drainForPrimary(read -> forward(read, entity));
     }

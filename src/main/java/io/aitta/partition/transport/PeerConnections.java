@@ -155,6 +155,36 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /**
+     * These connections as the network of a node's replicas. Call it once, instead of {@link #data} and {@link #start}.
+     *
+     * @param consumers see {@link #data}
+     */
+    public PeerNetwork network(Identity identity, HealthMonitor health, Executor consumers) {
+        var transport = data(health, consumers);
+        return new PeerNetwork() {
+            @Override
+            public DataTransport data() {
+                return transport;
+            }
+
+            @Override
+            public void start(Consumer<MessageBatch> receiver) {
+                PeerConnections.this.start(identity, health, receiver);
+            }
+
+            @Override
+            public void send(NodeId to, MessageBatch batch) {
+                PeerConnections.this.send(to, batch);
+            }
+
+            @Override
+            public void holdBulkUntil(CompletableFuture<?> done) {
+                PeerConnections.this.holdBulkUntil(done);
+            }
+        };
+    }
+
+    /**
      * Returns the transport for data. Call it once, before {@link #start}; without it, the node has no data connections.
      *
      * @param consumers runs the actors to which the listeners pass most messages
@@ -237,11 +267,8 @@ public final class PeerConnections implements AutoCloseable {
         }
     }
 
-    /**
-     * Keeps the memory of the bulk message that is being delivered charged until {@code done} completes. Further bulk
-     * data is read only while there is memory for it, so {@code done} must complete eventually.
-     */
-    public void holdBulkUntil(CompletableFuture<?> done) {
+    /** See {@link PeerNetwork#holdBulkUntil}. */
+    void holdBulkUntil(CompletableFuture<?> done) {
         withData(all -> all.holdBulkUntil(done));
     }
 

@@ -14,25 +14,26 @@ import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.Tracing;
+import io.aitta.node.DataPlane;
+import io.aitta.node.Environment;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.host.ReplicaEntities;
-import io.aitta.partition.replica.host.ReplicaHost;
-import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.remote.RequestTransport;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
-import io.aitta.partition.replica.snapshot.SnapshotServer;
-import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.DataTransport;
+import io.aitta.partition.transport.FakeTransport;
 import io.aitta.partition.transport.NodeClock;
-import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.v1.NodeStatus;
@@ -51,19 +52,22 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.Props;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Down;
 import org.apache.pekko.cluster.typed.Join;
 
-/** A node with all that replicas need, on a real journal and store, without servers and without an orchestrator. */
+/** A node's {@link DataPlane} and agent, on a real journal and store, without servers and without an orchestrator. */
 public final class LiveNode implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long MILLI = 1_000_000;
+    private static final Duration NEVER = Duration.ofDays(30);
+    private static final long UNLIMITED_BYTES = 1L << 40;
 
     public final NodeId id;
     /** The error of this node's wall clock. */
@@ -81,10 +85,9 @@ public final class LiveNode implements AutoCloseable {
     public final Store store;
     public final PartitionRouter router;
     public final NodeAgentClient agents;
-    final ActorRef<ReplicaHost.Command> host;
-    private final RequestTransport requests;
-    /** Also gets the responses from other nodes. */
-    private volatile Requester observer = response -> {};
+    private final DataPlane plane;
+    /** Also gets the responses from other nodes; null until {@link #replicaOn} is used. */
+    private volatile Requester observer;
 
     public final ReplicaContext replicaContext;
 
@@ -115,55 +118,23 @@ public final class LiveNode implements AutoCloseable {
                 Tracing.off(),
                 name);
         store = RocksStore.open(dir.resolve("store"), sizes.cacheBytes(), sizes.writeBufferBytes());
-        kit = ActorTestKit.create("live", journal.overrides().withFallback(config));
-        replicas.resources().stalls().start(id, kit.system(), journal::busyNanos, StallDetector.LIMIT);
+        // A classic system, as in a real node, so that the data plane can start top-level actors.
+        var system = ActorSystem.create("live", journal.overrides().withFallback(config));
+        kit = ActorTestKit.create(Adapter.toTyped(system));
+
         health = peers.monitor(kit, replicas.resources().stalls()::fault);
-        data = peers.connections.data(
-                health, kit.system().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER)));
-        var entities = new ReplicaEntities(kit.system(), id);
-        requests = new RequestTransport(data, replicas, entities::tell);
-        var calls = new NodeRpcClient(id, health, kit.system());
-        replicas.onLost(calls::lost);
-        var bulkReads = new BulkReads(replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
-        router = new PartitionRouter(id, replicas, placements, requests, bulkReads, calls);
-        var responses = router.setResponseHandler(kit.spawn(router.behavior()));
-        requests.start(
-                response -> {
-                    observer.tell(response);
-                    responses.tell(response);
-                },
-                router::connectionLost);
-        var onReplicas = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
-        var snapshots =
-                kit.spawn(SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), onReplicas);
-        replicaContext = new ReplicaContext(
-                id,
-                new RaftConfig(
-                        500 * MILLI,
-                        50 * MILLI,
-                        100 * MILLI,
-                        200 * MILLI,
-                        100 * MILLI,
-                        5 * MILLI,
-                        1_000 * MILLI,
-                        SizeLimits.APPEND,
-                        16,
-                        256),
-                new ReplicaContext.ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()),
-                snapshotLimits,
-                store,
-                journal.binlogs(),
-                replicas,
-                bulkReads,
-                health,
-                SnapshotTransport.start(data, health, snapshots::tell),
-                placements,
-                requests,
-                RaftTransport.start(LiveHealth.UNREGISTERED, replicas, health, peers.connections),
-                (partition, term) -> {},
-                bound -> ThreadLocalRandom.current().nextLong(bound),
-                ReplicaMetrics.none());
-        kit.spawn(
+        var environment = environment();
+        data = environment.network().data();
+        observeResponses();
+        var observers = new ReplicaContext.Observers((partition, term) -> {}, ReplicaMetrics.none());
+        plane = DataPlane.start(
+                environment,
+                options(snapshotLimits, sizes),
+                new DataPlane.Services(placements, BulkReader.NONE, observers, bug -> {}));
+        router = plane.router();
+        replicaContext = plane.context();
+        Adapter.spawn(
+                system,
                 NodeAgent.create(new NodeAgent.Parts(
                         id,
                         replicas,
@@ -180,19 +151,71 @@ public final class LiveNode implements AutoCloseable {
                         List::of,
                         MembershipReport::getDefaultInstance)),
                 NodeAgent.NAME,
-                onReplicas);
-        agents = new NodeAgentClient(id, calls);
-        host = kit.spawn(ReplicaHost.create(replicaContext, entities), "replica-host", onReplicas);
+                Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER));
+        agents = plane.agents();
         var cluster = Cluster.get(kit.system());
         address = cluster.selfMember().address();
         cluster.manager().tell(new Join(seed == null ? address : seed.address));
     }
 
-    /** The replica on another node, for requests that bypass the router. */
+    private Environment environment() {
+        var system = kit.system();
+        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
+        var retention = new BinlogRetention(replicas, () -> UNLIMITED_BYTES, NEVER);
+        return new Environment(
+                system,
+                replicas,
+                bound -> ThreadLocalRandom.current().nextLong(bound),
+                peers.connections.network(LiveHealth.UNREGISTERED, health, replicaThreads),
+                health,
+                new ReplicaEntities(system, id),
+                new UnlimitedDisk(system, store, journal.binlogs(), journal::busyNanos, retention));
+    }
+
+    /** Tests make checkpoints and remove expired keys themselves. */
+    private static DataPlane.Options options(SnapshotLimits snapshotLimits, Sizes sizes) {
+        return new DataPlane.Options(
+                new RaftConfig(
+                        500 * MILLI,
+                        50 * MILLI,
+                        100 * MILLI,
+                        200 * MILLI,
+                        100 * MILLI,
+                        5 * MILLI,
+                        1_000 * MILLI,
+                        SizeLimits.APPEND,
+                        16,
+                        256),
+                new ReplicaContext.ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()),
+                snapshotLimits,
+                new ScanSettings(Duration.ofSeconds(30), 8),
+                new SweeperSettings(NEVER, 1),
+                NEVER,
+                UNLIMITED_BYTES,
+                StallDetector.LIMIT);
+    }
+
+    private void observeResponses() {
+        var copies = new FakeTransport(id, data.process());
+        new RequestTransport(copies, replicas, null).start(response -> observer.tell(response), node -> {});
+        data.listen(new DataTransport.Listener() {
+            @Override
+            public void receive(NodeId from, DataMessage message) {
+                if (message.hasResponse() && observer != null) {
+                    copies.receive(from, message);
+                }
+            }
+
+            @Override
+            public void connectionLost(NodeId node) {}
+        });
+    }
+
+    /** A replica, for requests that bypass the router. A request must not be forwarded back to this node. */
     ReplicaRefs.Ref replicaOn(PartitionId partition, NodeId node) {
         return request -> {
             observer = ((Replica.Request) request).replyTo();
-            requests.of(partition, node).tell(request);
+            replicaContext.peers().refs().of(partition, node).tell(request);
         };
     }
 
@@ -202,7 +225,7 @@ public final class LiveNode implements AutoCloseable {
     }
 
     public void review() {
-        host.tell(ReplicaHost.Review.INSTANCE);
+        plane.review();
     }
 
     public Optional<Status> status(PartitionId partition) {

@@ -58,21 +58,12 @@ public final class ReadingNode {
         var limits = new ReplicaContext.ReplicaLimits(1, 100, 1, 1, Duration.ofSeconds(5));
         context = new ReplicaContext(
                 id,
-                null,
-                limits,
-                null,
-                store,
-                null,
                 replicas,
-                bulkReads,
-                health,
-                null,
                 placements,
-                refs,
-                null,
-                (same, term) -> {},
-                bound -> 0,
-                ReplicaMetrics.none());
+                new ReplicaContext.Tuning(null, bound -> 0, limits, null),
+                new ReplicaContext.Storage(store, null, bulkReads),
+                new ReplicaContext.Peers(health, refs, null, null),
+                new ReplicaContext.Observers((same, term) -> {}, ReplicaMetrics.none()));
         entity = kit.spawn(AbsentReplica.create(partition, context, ref -> {}));
     }
 

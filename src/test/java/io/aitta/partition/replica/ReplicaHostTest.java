@@ -132,7 +132,7 @@ class ReplicaHostTest {
 
         var requester = n1.kit.<Replica.Response>createTestProbe();
         var operation = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
-        n1.replicaOn(P, Statuses.N2).tell(Requests.write(7, false, 10_000, requester.getRef(), 0, List.of(operation)));
+        n2.replicaOn(P, Statuses.N2).tell(Requests.write(7, false, 10_000, requester.getRef(), 0, List.of(operation)));
         var written = requester.expectMessageClass(Replica.Written.class);
         assertThat(written.correlation()).isEqualTo(7);
     }
@@ -144,7 +144,7 @@ class ReplicaHostTest {
         give(P, n1, n2);
         n2.await("begun", () -> n2.replicas.get(P) != null);
         var requester = n1.kit.<Replica.Response>createTestProbe();
-        n1.replicaOn(P, Statuses.N2)
+        n2.replicaOn(P, Statuses.N2)
                 .tell(Requests.read(ReadLevel.STRONG, 10_000, requester.getRef(), 7, 0, FakeStore.gets("k")));
         requester.expectNoMessage(Duration.ofMillis(200));
         assignments.primaries.put(P, Statuses.N1);

@@ -106,37 +106,37 @@ class ReplicaTest {
     private void begin() {
         var replicaContext = new ReplicaContext(
                 N1,
-                null,
-                new ReplicaContext.ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)),
-                new SnapshotLimits(1, 0),
-                new OneReplica(store),
-                null,
                 replicas,
-                null,
-                new FakeHealth() {
-                    @Override
-                    public boolean isConnected(NodeId node) {
-                        return reachable.contains(node);
-                    }
-
-                    @Override
-                    public boolean isReachable(NodeId node) {
-                        return reachable.contains(node) || isPrimaryReachable && node.equals(knownPrimary());
-                    }
-
-                    @Override
-                    public boolean hasHungDisk(NodeId node) {
-                        return stalled.contains(node);
-                    }
-                },
-                null,
                 placements,
-                (partition, node) -> forwarded.getRef()::tell,
-                new RaftTransport(
-                        N1, replicas, Set::of, (to, batch) -> transport.getRef().tell(new Sent(to, batch.envelopes()))),
-                (partition, term) -> {},
-                bound -> 0,
-                ReplicaMetrics.none());
+                new ReplicaContext.Tuning(
+                        null,
+                        bound -> 0,
+                        new ReplicaContext.ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)),
+                        new SnapshotLimits(1, 0)),
+                new ReplicaContext.Storage(new OneReplica(store), null, null),
+                new ReplicaContext.Peers(
+                        new FakeHealth() {
+                            @Override
+                            public boolean isConnected(NodeId node) {
+                                return reachable.contains(node);
+                            }
+
+                            @Override
+                            public boolean isReachable(NodeId node) {
+                                return reachable.contains(node) || isPrimaryReachable && node.equals(knownPrimary());
+                            }
+
+                            @Override
+                            public boolean hasHungDisk(NodeId node) {
+                                return stalled.contains(node);
+                            }
+                        },
+                        (partition, node) -> forwarded.getRef()::tell,
+                        new RaftTransport(N1, replicas, Set::of, (to, batch) -> transport
+                                .getRef()
+                                .tell(new Sent(to, batch.envelopes()))),
+                        null),
+                new ReplicaContext.Observers((partition, term) -> {}, ReplicaMetrics.none()));
         front = KIT.spawn(Replica.create(
                 PARTITION, replicaContext, ref -> passivated.getRef().tell(ref), (id, same, replica, writes) -> {
                     inFlight = writes;

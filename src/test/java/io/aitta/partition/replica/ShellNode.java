@@ -249,32 +249,41 @@ final class ShellNode {
                     SnapshotServer.create(replicas::get, replicas.resources(), snapshotLimits), "snapshot-server");
             replicaContext = new ReplicaContext(
                     id,
-                    new RaftConfig(
-                            300 * MILLI,
-                            30 * MILLI,
-                            30 * MILLI,
-                            100 * MILLI,
-                            60 * MILLI,
-                            5 * MILLI,
-                            300 * MILLI,
-                            SizeLimits.APPEND,
-                            4,
-                            8),
-                    new ReplicaContext.ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
-                    snapshotLimits,
-                    world.snapshots.watch(id, FaultyStore.of(store, world.planted)),
-                    disk.binlogs(),
                     replicas,
-                    null,
-                    directory,
-                    SnapshotTransport.start(data, directory, snapshots::tell),
                     placements,
-                    requests,
-                    transport,
-                    (partition, term) -> world.topology.elected(partition, new Primary(term, id)),
-                    world.random::nextLong,
-                    ReplicaMetrics.none());
-            host = spawn(ReplicaHost.create(replicaContext, () -> {}), "host");
+                    new ReplicaContext.Tuning(
+                            new RaftConfig(
+                                    300 * MILLI,
+                                    30 * MILLI,
+                                    30 * MILLI,
+                                    100 * MILLI,
+                                    60 * MILLI,
+                                    5 * MILLI,
+                                    300 * MILLI,
+                                    SizeLimits.APPEND,
+                                    4,
+                                    8),
+                            world.random::nextLong,
+                            new ReplicaContext.ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
+                            snapshotLimits),
+                    new ReplicaContext.Storage(
+                            world.snapshots.watch(id, FaultyStore.of(store, world.planted)), disk.binlogs(), null),
+                    new ReplicaContext.Peers(
+                            directory, requests, transport, SnapshotTransport.start(data, directory, snapshots::tell)),
+                    new ReplicaContext.Observers(
+                            (partition, term) -> world.topology.elected(partition, new Primary(term, id)),
+                            ReplicaMetrics.none()));
+            host = spawn(
+                    ReplicaHost.create(replicaContext, new ReplicaHost.Entities() {
+                        @Override
+                        public void start(ReplicaContext context) {}
+
+                        @Override
+                        public void tell(PartitionId partition, Replica.Command message) {
+                            tellEntity(partition, message);
+                        }
+                    }),
+                    "host");
             Checkpointer.start(
                     Adapter.toTyped(system),
                     FaultyStore.forCheckpoints(store, world.planted),

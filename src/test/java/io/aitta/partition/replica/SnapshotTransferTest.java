@@ -242,7 +242,7 @@ class SnapshotTransferTest {
         stopTransfersAfterTheirFirstChunk();
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
-        long lease = n1.replicaContext.replication().leaseNanos();
+        long lease = n1.replicaContext.tuning().replication().leaseNanos();
         var offer = new PeerMessage.SnapshotOffer(
                 status.term(), System.nanoTime(), lease, status.lastIndex().next(), 0);
         // The offer is repeated, because the only permit for a fetch may not be free yet.

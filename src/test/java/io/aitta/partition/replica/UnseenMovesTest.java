@@ -117,7 +117,7 @@ class UnseenMovesTest {
         other.await("stopped", () -> other.replicas.get(P) == null);
         // A node that does not know about the removal yet still sends its requests there.
         var probe = primary.kit.<Replica.Response>createTestProbe();
-        primary.replicaOn(P, other.id)
+        other.replicaOn(P, other.id)
                 .tell(Requests.read(ReadLevel.STRONG, 20_000, probe.getRef(), 5, 0, FakeStore.gets("k")));
         assertThat(probe.expectMessageClass(Replica.ReadValues.class, Duration.ofSeconds(20))
                         .strong())

@@ -109,7 +109,7 @@ public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private Behavior<Replica.Command> onRequest(Replica.Request request) {
         var target = target();
         if (request.hops() < Replica.MAX_HOPS && target.isPresent()) {
-            request.forward(replicaContext.refs().of(id, target.get()));
+            request.forward(replicaContext.peers().refs().of(id, target.get()));
         } else {
             keepOrReject(request);
         }

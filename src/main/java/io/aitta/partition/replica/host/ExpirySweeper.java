@@ -183,7 +183,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private void begin(LocalReplica replica) {
         long beganMillis = partitions.nowMillis();
-        long deadlineNanos = System.nanoTime() + WRITE_LIMIT.toNanos();
+        long deadlineNanos = replicas.clock().nanos() + WRITE_LIMIT.toNanos();
         inFlight.add(replica);
         getContext()
                 .pipeToSelf(

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * Replicas as entities of Cluster Sharding. There is one shard for each node, named by the node's id and allocated to
  * that node alone ({@link OwnNodeAllocation}); an entity is named {@code NODE|PARTITION}. Thread-safe.
  */
-public final class ReplicaEntities {
+public final class ReplicaEntities implements ReplicaHost.Entities {
     private static final EntityTypeKey<Replica.Command> TYPE = EntityTypeKey.create(Replica.Command.class, "replica");
     private static final char SEPARATOR = '|';
 
@@ -46,6 +46,7 @@ public final class ReplicaEntities {
      * Requests from other nodes also arrive here, through {@link RequestTransport}. So no node has to ask the shard
      * coordinator, whose node may be down, for the location of another node's shard.
      */
+    @Override
     public synchronized void tell(PartitionId partition, Replica.Command message) {
         var envelope = new ShardingEnvelope<>(entityId(partition, self), message);
         if (region == null) {
@@ -55,8 +56,8 @@ public final class ReplicaEntities {
         }
     }
 
-    /** Starts hosting this node's replicas. Must be called once. */
-    void start(ReplicaContext replicaContext) {
+    @Override
+    public void start(ReplicaContext replicaContext) {
         var sharding = ClusterSharding.get(system);
         started(sharding.init(Entity.of(TYPE, entity -> {
                     int separator = entity.getEntityId().indexOf(SEPARATOR);

@@ -56,6 +56,15 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private static final Duration START_INTERVAL = Duration.ofMillis(20);
 
+    /** Runs the actors of this node's replicas, one for each partition. Thread-safe. */
+    public interface Entities {
+        /** Must be called once. Earlier messages wait for this call. */
+        void start(ReplicaContext replicaContext);
+
+        /** Sends a message to the partition's actor, which is started if necessary. */
+        void tell(PartitionId partition, Replica.Command message);
+    }
+
     public sealed interface Command {}
 
     /** The list of replicas that this node should hold may have changed. */
@@ -95,13 +104,9 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     /** Whether the last review has found a replica that may start and does not run yet. */
     private boolean awaitsStarts;
 
-    public static Behavior<Command> create(ReplicaContext replicaContext, ReplicaEntities entities) {
-        return create(replicaContext, () -> entities.start(replicaContext));
-    }
-
-    public static Behavior<Command> create(ReplicaContext replicaContext, Runnable startEntities) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, startEntities)));
+    public static Behavior<Command> create(ReplicaContext replicaContext, Entities entities) {
+        return Behaviors.setup(
+                context -> Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, entities)));
     }
 
     /**
@@ -128,7 +133,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             ReplicaContext replicaContext,
-            Runnable startEntities) {
+            Entities entities) {
         super(context);
         this.replicaContext = replicaContext;
         this.timers = timers;
@@ -140,7 +145,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         // A replica that has failed is started again.
         replicaContext.replicas().onRemoved(id -> self.tell(Review.INSTANCE));
         replicaContext.replicas().onSlotsChanged(() -> self.tell(Review.INSTANCE));
-        startEntities.run();
+        entities.start(replicaContext);
         context.getSelf().tell(Review.INSTANCE);
     }
 
@@ -245,7 +250,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     }
 
     private void wake(PartitionId id) {
-        replicaContext.refs().of(id, replicaContext.self()).tell(Replica.Signal.WAKE);
+        replicaContext.peers().refs().of(id, replicaContext.self()).tell(Replica.Signal.WAKE);
     }
 
     /** Whether a replica that was woken is replaying its binlog, or is about to. */

@@ -67,7 +67,7 @@ public final class BulkReads implements BulkReader {
 
     /** For a node that serves no searches. */
     public BulkReads(LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system) {
-        this(replicas, settings, system, (replica, query, level, deadlineNanos, then) -> false);
+        this(replicas, settings, system, BulkReader.NONE);
     }
 
     /** @param searches serves {@link Query.Search}, on threads of its own */
@@ -75,7 +75,7 @@ public final class BulkReads implements BulkReader {
         this.searches = searches;
         var dispatcher = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
         this.replicas = replicas;
-        this.openScans = new OpenScans(settings.snapshots(), settings.keep(), System::nanoTime);
+        this.openScans = new OpenScans(settings.snapshots(), settings.keep(), replicas.clock()::nanos);
         this.executor = dispatcher;
         replicas.onRemoved(openScans::endAllOf);
         replicas.resources().stalls().onChange(() -> replicas.all()

@@ -89,7 +89,7 @@ class HistoryLimitsTest extends LiveGroup {
 
     /** @param hasSpace called for each chunk that arrives */
     private void transferSnapshot(LiveNode n2, LongPredicate hasSpace) {
-        n2.replicaContext.snapshotLimits().limitBy(hasSpace);
+        n2.replicaContext.tuning().snapshots().limitBy(hasSpace);
         n1.await("the nodes know each other", () -> n1.health.isReachable(N2) && n2.health.isReachable(N1));
         assignments.give(P, N1, N2);
         n2.review();

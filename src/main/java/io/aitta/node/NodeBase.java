@@ -1,0 +1,104 @@
+package io.aitta.node;
+
+import io.aitta.common.NodeId;
+import io.aitta.config.ClusterVersionFile;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.HealthSettings;
+import io.aitta.config.Settings;
+import io.aitta.metrics.Metrics;
+import io.aitta.metrics.MetricsSettings;
+import io.aitta.metrics.Tracing;
+import io.aitta.node.Lifecycle.End;
+import io.aitta.orchestrator.ClusterFile;
+import io.aitta.orchestrator.OrchestratorSettings;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.host.ReplicaSettings;
+import io.aitta.security.Security;
+import io.aitta.topology.Topology;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * What a node has before it opens any port: its settings, its credentials, its metrics and its storage.
+ *
+ * @param found the state of the storage when the node started
+ */
+record NodeBase(
+        Settings settings,
+        Sections sections,
+        DataDirectory directory,
+        Lifecycle lifecycle,
+        Security security,
+        Metrics metrics,
+        LocalReplicas replicas,
+        NodeStorage storage,
+        Found found) {
+    /** The sections of the settings that {@link Settings} does not validate. They are read before storage is opened. */
+    record Sections(
+            OrchestratorSettings orchestrator,
+            ReplicaSettings replica,
+            DataPlane.Options dataPlane,
+            HealthSettings health,
+            MetricsSettings metrics) {
+        static Sections read(Settings settings) {
+            var replica = ReplicaSettings.read(settings);
+            return new Sections(
+                    OrchestratorSettings.from(settings.config()),
+                    replica,
+                    DataPlane.Options.read(settings, replica),
+                    HealthSettings.read(settings),
+                    MetricsSettings.read(settings));
+        }
+    }
+
+    /**
+     * @param forcing present if the node is to force a new cluster
+     * @param hasData see {@link NodeStorage#hasData}
+     * @param hasOrphanedBinlogs see {@link NodeStorage#markOrphanedBinlogs}
+     * @param reserveBytes the free space that is kept for deleting data
+     */
+    record Found(Optional<ForcedRecovery> forcing, boolean hasData, boolean hasOrphanedBinlogs, long reserveBytes) {}
+
+    /** @param preparation see {@link End.Restart} */
+    static NodeBase open(
+            Settings settings, DataDirectory directory, Lifecycle lifecycle, Consumer<NodeStorage> preparation) {
+        ClusterVersionFile.requireSupportedIfMissing(
+                directory.path(),
+                () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
+        String self = directory.identity().nodeId().value();
+        var security = lifecycle.opened(Security.open(settings));
+        var sections = Sections.read(settings);
+        var forced = new ForcedRecovery(settings, directory);
+        var metrics = lifecycle.opened(new Metrics(sections.metrics(), Tracing.of(settings, self), self));
+        var replicas = new LocalReplicas();
+        var storage = lifecycle.opened(NodeStorage.open(settings, directory, metrics.journal(), replicas));
+        preparation.accept(storage);
+        var found = new Found(
+                Optional.of(forced).filter(recovery -> recovery.isDue(storage)),
+                storage.hasData(),
+                storage.markOrphanedBinlogs(),
+                reserveOf(sections.health(), storage));
+        if (found.hasOrphanedBinlogs()) {
+            replicas.suspend();
+        }
+        return new NodeBase(settings, sections, directory, lifecycle, security, metrics, replicas, storage, found);
+    }
+
+    NodeId self() {
+        return directory.identity().nodeId();
+    }
+
+    /** See {@link Lifecycle#opened}. */
+    <T extends AutoCloseable> T opened(T resource) {
+        return lifecycle.opened(resource);
+    }
+
+    private static long reserveOf(HealthSettings healthSettings, NodeStorage storage) {
+        Path smallest = Collections.min(storage.directories(), Comparator.comparingLong(path -> path.toFile()
+                .getTotalSpace()));
+        return healthSettings.reserveFor(smallest, smallest.toFile().getTotalSpace());
+    }
+}

@@ -1,0 +1,98 @@
+package io.aitta.node;
+
+import io.aitta.common.HeapShare;
+import io.aitta.partition.agent.NodeAgent;
+import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.proto.record.v1.MembershipReport;
+import java.time.Duration;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+
+/** The part of a node that reports on the other parts: to other nodes through the {@link NodeAgent}, and to Prometheus. */
+record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data, Frontend frontend) {
+    void start() {
+        var gauges = new StorageGauges(
+                disk.store(),
+                base.directory().path(),
+                frontend.admission(),
+                frontend.tables().slotRule());
+        measureHeap();
+        startAgent(gauges);
+        registerMeters(gauges);
+    }
+
+    private void startAgent(StorageGauges gauges) {
+        var parts = new NodeAgent.Parts(
+                base.self(),
+                base.replicas(),
+                disk.store(),
+                disk.binlogs(),
+                link.view()::current,
+                data.context().tuning().snapshots(),
+                disk.monitor()::disks,
+                disk::bytesForReplicas,
+                base.metrics(),
+                gauges,
+                base.security()::certificates,
+                this::membership);
+        NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
+    }
+
+    private MembershipReport membership() {
+        return MembershipReport.newBuilder()
+                .addAllSeeds(base.settings().node().seeds())
+                .setConflict(link.incomingCalls().conflict().orElse(""))
+                .build();
+    }
+
+    /** Connects the heap budget to the parts of the node that count their own memory. */
+    private void measureHeap() {
+        var store = base.storage().store();
+        var clients = frontend.admission().memory();
+        var heap = base.replicas().resources().heap();
+        heap.measure(HeapShare.CLIENTS, clients.limit(), clients::used);
+        heap.measure(HeapShare.ROW_CACHE, base.sections().replica().rowCacheBytes(), store::rowCacheBytes);
+        heap.measure(HeapShare.LARGE_READS, HeapShare.LARGE_READS.bytes(), store::largeReadBytes);
+        heap.measure(HeapShare.PUB_SUB, HeapShare.PUB_SUB.bytes(), data.pubSub()::usedBytes);
+        heap.measure(HeapShare.PEERS, HeapShare.PEERS.bytes(), link.peers()::incomingBytes);
+        heap.measure(HeapShare.SEND_QUEUES, HeapShare.SEND_QUEUES.bytes(), link.peers()::outgoingBytes);
+    }
+
+    /** Registers the metrics that are derived from node state. The others are recorded at their call sites. */
+    private void registerMeters(StorageGauges gauges) {
+        var replicas = base.replicas();
+        var storage = base.storage();
+        var metrics = base.metrics();
+        var metricsSettings = base.sections().metrics();
+        var binlogs = storage.journal().binlogs();
+        var sources = new SampledMeters.Sources(
+                base.self(),
+                replicas,
+                data.agents(),
+                storage.store(),
+                binlogs::databaseBytes,
+                gauges,
+                metrics.replicas());
+        var meters = new NodeMeters(metrics.registry(), base.self(), frontend.messages());
+        meters.ofServers(frontend.admission(), replicas, storage.journal(), frontend.health()::isReady);
+        frontend.servers().redis().ifPresent(meters::ofRedis);
+        meters.ofCertificates(base.security()::certificates);
+        meters.ofReplicas(replicas);
+        meters.ofLanes(replicas.resources().counters());
+        meters.ofRetention(replicas);
+        new SearchMeters(metrics.registry(), replicas).register();
+        meters.ofHeap(replicas.resources().heap());
+        meters.ofTopology(link.view());
+        meters.ofBackups(link.view(), frontend.continuousBackupMillis(), replicas.clock()::millis);
+        base.opened(link.view().subscribe(meters::countEndedMoves));
+        var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
+        link.system()
+                .scheduler()
+                .scheduleWithFixedDelay(
+                        Duration.ofMillis(100),
+                        metricsSettings.sample(),
+                        sampled::sample,
+                        link.system()
+                                .dispatchers()
+                                .lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER)));
+    }
+}

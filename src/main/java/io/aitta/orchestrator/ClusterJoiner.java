@@ -106,7 +106,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
      *
      * @param seeds HOST:PORT of cluster ports
      * @param lastSeen further addresses to contact: {@link RememberedAddresses#contacts}
-     * @param waitForPeers how long a minority waits for nodes that may be running
+     * @param waitForPeers how long the node waits for nodes that may be running
      * @param isToForce whether the node forces a new cluster if it finds no other node with data
      * @param waitsForOtherRegions the setting {@code aitta.node.wait-for-other-regions}
      */

@@ -179,7 +179,9 @@ public final class IncomingCalls {
                             ? "It joins that cluster as soon as possible, unless its --seeds name only other nodes"
                             : "To rejoin, restart it with that node's cluster address in --seeds"));
         }
-        boolean isListening = identity != Identity.NONE && nanos.getAsLong() - listeningSinceNanos < LISTEN;
+        // A call has no effect on the start of a node that remembers other nodes.
+        boolean isListening =
+                identity != Identity.NONE && isAlone() && nanos.getAsLong() - listeningSinceNanos < LISTEN;
         return isListening ? Optional.of("it checks that no existing cluster knows it") : Optional.empty();
     }
 

@@ -55,7 +55,7 @@ public final class Joiner {
      *
      * @param address this node's address for other nodes
      * @param lastSeen the addresses to contact besides the seeds, from the data directory
-     * @param waitForPeers how long a minority waits for nodes that may be running, in nanoseconds
+     * @param waitForPeers how long the node waits for nodes that may be running, in nanoseconds
      * @param isToForce whether the node forces a new cluster if it finds no other node with data
      * @param waitsForOtherRegions the setting {@code aitta.node.wait-for-other-regions}
      */
@@ -331,6 +331,7 @@ public final class Joiner {
         } else if (settings.isToForce()) {
             exit(new JoinerAction.RestartToForce());
         } else {
+            election.begun();
             attempt(new JoinerAction.Begin(), "it is beginning the cluster", situation.now());
         }
     }
@@ -348,6 +349,10 @@ public final class Joiner {
         if (state != State.MEMBER) {
             enter(State.MEMBER);
             actions.add(new JoinerAction.SlowDown());
+            if (situation.members().count() == 1) {
+                // The nodes that have voted for this node can join now, and need not wait for their next request.
+                askAll(situation);
+            }
         }
         long now = situation.now();
         if (fence.isLifted() ? now - askedAt > ASK_AS_MEMBER && !situation.hasMajority() : now - askedAt > ASK_AGAIN) {

@@ -21,13 +21,15 @@ import java.util.stream.Collectors;
  * time. A node that hears of a running cluster joins it instead, and a node that remembers no cluster waits for any
  * node that does.
  *
- * <p>A minority of a remembered cluster may start it too. The minority can serve EVENTUAL reads and allows forced
- * recovery, and nodes that come later join it. But if two parts of a cluster start separately, they can only merge by a
- * restart of one part ({@link #isBetter}). So silence alone is not enough: the other nodes must be known to be down
- * ({@link Port#CLOSED}), which two running nodes cannot both find of each other. If other nodes may be running, a
- * minority waits much longer.
+ * <p>If two parts of a cluster start separately, they can only merge by a restart of one part ({@link #isBetter}). A
+ * node that is silent, or that still votes for itself, may be busy with starting the cluster. So even a majority waits for
+ * such a node, unless the node is down or cannot be reached.
  *
- * <p>Two nodes may still start a cluster, for example because one of them was paused. Even then, nothing is lost: a new
+ * <p>A minority of a remembered cluster may start it too. The minority can serve EVENTUAL reads and allows forced
+ * recovery, and nodes that come later join it. For a minority, the silent nodes must be known to be down
+ * ({@link Port#CLOSED}), which two running nodes cannot both find of each other.
+ *
+ * <p>Both waits end after {@code waitForPeers}, so two nodes may still start a cluster. Even then, nothing is lost: a new
  * cluster is bootstrapped only when all seeds are in it ({@link Bootstrap}), and an old one needs majorities of its
  * replicas. Times are nanoseconds of one clock of this node, above 0. Not thread-safe.
  */
@@ -42,8 +44,6 @@ public final class SeedElection {
     static final long VOTE_MAX_AGE = 2_000 * MILLI;
     /** How long a minority of a remembered cluster waits for nodes that are down. */
     static final long MINORITY_WAIT = 10_000 * MILLI;
-    /** How long a majority waits for a node that is running but silent, and may have started the cluster already. */
-    static final long MAJORITY_WAIT = 5_000 * MILLI;
     /**
      * The most that one call of {@link #decide} adds to the waiting times. A longer gap between two calls means that
      * this node was paused, which says nothing about the other nodes.
@@ -131,7 +131,7 @@ public final class SeedElection {
     private long waited;
     /**
      * The most recent part of {@link #waited} during which the port of every silent node was closed or not yet probed,
-     * in nanoseconds.
+     * and no other node was a candidate, in nanoseconds.
      */
     private long othersDownFor;
 
@@ -141,6 +141,7 @@ public final class SeedElection {
      */
     private String joinedThrough = "";
 
+    private boolean hasBegun;
     private String vote;
     private long votedAt;
 
@@ -150,7 +151,7 @@ public final class SeedElection {
      * @param nodes the nodes of that cluster; empty if there is none
      * @param seeds the addresses of the configured seed nodes; may contain {@code address}
      * @param lastSeen the addresses that the cluster's nodes had when this node stopped
-     * @param waitForPeers how long a minority waits for nodes that may be running, in nanoseconds
+     * @param waitForPeers how long this node waits for nodes that may be running, in nanoseconds
      */
     public SeedElection(
             NodeId self,
@@ -206,6 +207,14 @@ public final class SeedElection {
         ports.put(other, port);
     }
 
+    /**
+     * Records that the node has carried out {@link Step.Begin}. That step cannot be undone, however long it takes, so the
+     * node never votes for another node again.
+     */
+    public void begun() {
+        hasBegun = true;
+    }
+
     /** The address of the node that should start the cluster, in this node's view. */
     public String vote() {
         return vote;
@@ -237,7 +246,7 @@ public final class SeedElection {
         long step = Math.min(now - decidedAt, MAX_STEP);
         decidedAt = now;
         waited += step;
-        othersDownFor = all(silent, Port.CLOSED, Port.UNKNOWN) ? othersDownFor + step : 0;
+        othersDownFor = all(silent, Port.CLOSED, Port.UNKNOWN) && !hasRival() ? othersDownFor + step : 0;
         var running = announcements().stream()
                 .filter(other -> other.members() > 0)
                 .filter(other -> cluster.isEmpty() || cluster.equals(other.cluster()))
@@ -249,6 +258,9 @@ public final class SeedElection {
             restartWait();
             joinedThrough = running.get().address();
             return new Step.Join(joinedThrough);
+        }
+        if (hasBegun) {
+            return new Step.Begin();
         }
         // An overloaded member can be silent for longer than VOTE_TIMEOUT. A new cluster needs all seeds anyway.
         if (cluster.isEmpty()
@@ -271,8 +283,8 @@ public final class SeedElection {
         if (!hasEnoughVotes(now)) {
             return stepWithoutMajority(silent);
         }
-        boolean isNoneRunning = all(silent, Port.CLOSED, Port.UNREACHABLE, Port.UNRESOLVED);
-        return cluster.isEmpty() || isNoneRunning || waited >= MAJORITY_WAIT ? new Step.Begin() : lookFor(silent);
+        boolean isOnlyCandidate = all(silent, Port.CLOSED, Port.UNREACHABLE, Port.UNRESOLVED) && !hasRival();
+        return isOnlyCandidate || waited >= waitForPeers ? new Step.Begin() : lookFor(silent);
     }
 
     private void restartWait() {
@@ -289,7 +301,10 @@ public final class SeedElection {
     }
 
     private Step lookFor(Set<String> silent) {
-        return new Step.Wait("it looks for the other nodes of its cluster" + explained(silent));
+        String why = cluster.isEmpty()
+                ? "a new cluster begins when the nodes listed in --seeds are running"
+                : "it looks for the other nodes of its cluster";
+        return new Step.Wait(why + explained(silent));
     }
 
     private String explained(Set<String> silent) {
@@ -322,6 +337,10 @@ public final class SeedElection {
                     .findFirst()
                     .ifPresent(lowest -> vote = lowest);
         }
+    }
+
+    private boolean hasRival() {
+        return announcements().stream().anyMatch(this::isCandidate);
     }
 
     private boolean isCandidate(Announcement announcement) {
@@ -357,8 +376,8 @@ public final class SeedElection {
     /** The next step of a node without enough votes. It can start the cluster alone only if it remembers a cluster. */
     private Step stepWithoutMajority(Set<String> silent) {
         if (cluster.isEmpty()) {
-            return new Step.Wait(
-                    "a new cluster begins when the nodes listed in --seeds are running" + explained(silent));
+            restartWait();
+            return lookFor(silent);
         }
         boolean areOthersDown = all(silent, Port.CLOSED) && othersDownFor >= MINORITY_WAIT;
         boolean hasWaitedEnough =

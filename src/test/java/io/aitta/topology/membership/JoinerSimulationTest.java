@@ -7,6 +7,8 @@ import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.topology.membership.JoinerWorld.Start;
 import io.aitta.topology.membership.RegionScenario.Takeover;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Random;
@@ -39,6 +41,32 @@ class JoinerSimulationTest {
 
     @Test
     @Simulator(minSeeds = 12)
+    void slowNodesResumeTheirClusterWithoutARestart() {
+        Seeds.each(2, this::slowFullRestart);
+    }
+
+    @Test
+    void aMajorityJoinsAFirstNodeThatRespondsLate() {
+        begin(1);
+        var first = start("a");
+        world.runFor(11 * SECOND);
+        first.pausedUntil = world.now() + 15 * SECOND;
+
+        assertOneClusterOf(NODES.stream().map(this::start).toList());
+    }
+
+    @Test
+    void aLateNodeWithALowerAddressJoinsANodeThatIsSlowToBegin() {
+        begin(1);
+        start("b").pekkoDelay = 12 * SECOND;
+        List.of("c", "d").forEach(this::start);
+        world.runFor(3 * SECOND);
+
+        assertOneClusterOf(NODES.stream().map(this::start).toList());
+    }
+
+    @Test
+    @Simulator(minSeeds = 12)
     void aForcedClusterStopsAllOtherNodesWithData() {
         Seeds.each(2, this::forcedRecovery);
     }
@@ -60,15 +88,15 @@ class JoinerSimulationTest {
     @Tag("slow")
     @ParameterizedTest
     @CsvSource({
-        "PARTS_DO_NOT_MERGE, 1",
+        "PARTS_DO_NOT_MERGE, 3",
         "FORMER_NODES_DO_NOT_STOP, 1",
         "SURVIVORS_GET_NO_TOPOLOGY, 1",
-        "ONLY_META_COUNTS, 29",
+        "ONLY_META_COUNTS, 35",
         "ONLY_MEMBERS_REPORT, 17",
         "FENCED_NODES_COUNT_AS_VOTING, 43",
-        "JOINING_LIFTS_THE_FENCE, 2",
+        "JOINING_LIFTS_THE_FENCE, 4",
         "FENCED_NODES_VOUCH, 6",
-        "EMPTY_NODES_TESTIFY, 203"
+        "EMPTY_NODES_TESTIFY, 279"
     })
     void findsAPlantedBug(JoinerBug bug, long knownSeed) {
         plantedBug = bug;
@@ -88,6 +116,35 @@ class JoinerSimulationTest {
         world.wipe(anyMachine());
         causeFaults();
         healAndStartAll();
+        assertOneCluster("old");
+    }
+
+    /** The nodes start in any order, and each of them pauses once. No node is silent for as long as its peers wait. */
+    private void slowFullRestart(long seed) {
+        begin(seed);
+        var order = new ArrayList<>(NODES);
+        Collections.shuffle(order, random);
+        var runs = new ArrayList<JoinerWorld.Run>();
+        for (String name : order) {
+            var run = start(name);
+            runs.add(run);
+            run.pekkoDelay = random.nextInt(7_000) * MILLI;
+            long pause = random.nextInt(12_000) * MILLI;
+            world.after(random.nextInt(4_000) * MILLI, run, () -> run.pausedUntil = world.now() + pause);
+            world.runFor(random.nextInt(2_000) * MILLI);
+        }
+        assertOneClusterOf(runs);
+    }
+
+    private JoinerWorld.Run start(String name) {
+        var machine = world.machines.get(name);
+        world.start(machine, Start.NORMAL);
+        return machine.run;
+    }
+
+    private void assertOneClusterOf(List<JoinerWorld.Run> runs) {
+        world.runFor(60 * SECOND);
+        assertThat(runs).as("no node has restarted").allMatch(JoinerWorld.Run::isAlive);
         assertOneCluster("old");
     }
 

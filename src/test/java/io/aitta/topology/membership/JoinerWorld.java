@@ -79,6 +79,11 @@ final class JoinerWorld {
 
         long tick = Joiner.TICK;
 
+        /** Until this time, the process handles no events, but its port accepts connections. */
+        long pausedUntil;
+        /** How much longer than usual Pekko takes to begin or join a cluster. */
+        long pekkoDelay;
+
         Run(Machine machine, Start start) {
             this.machine = machine;
             cluster = machine.cluster();
@@ -300,9 +305,9 @@ final class JoinerWorld {
         } else if (action instanceof JoinerAction.Probe probe) {
             after(delay(), run, () -> probe(run, probe.address()));
         } else if (action instanceof JoinerAction.Begin) {
-            after(delay(), run, () -> pekko.begin(run));
+            after(delay() + run.pekkoDelay, run, () -> pekko.begin(run));
         } else if (action instanceof JoinerAction.Join join) {
-            send(run, join.address(), member -> pekko.admit(member, run));
+            after(run.pekkoDelay, run, () -> send(run, join.address(), member -> pekko.admit(member, run)));
         } else if (action instanceof JoinerAction.SlowDown) {
             run.tick = Joiner.TICK_AS_MEMBER;
         } else if (action instanceof JoinerAction.Exit exit) {
@@ -403,7 +408,9 @@ final class JoinerWorld {
 
     void after(long nanos, Run run, Runnable ifStillRunning) {
         after(nanos, () -> {
-            if (run.isAlive()) {
+            if (now() < run.pausedUntil) {
+                after(run.pausedUntil - now(), run, ifStillRunning);
+            } else if (run.isAlive()) {
                 ifStillRunning.run();
             }
         });

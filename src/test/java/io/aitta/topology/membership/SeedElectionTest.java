@@ -155,18 +155,31 @@ class SeedElectionTest {
         world.paused.add("c");
         world.start(node("a", world.now, "x", "a b c"));
         world.start(node("b", world.now, "x", "a b c"));
-        world.runFor(3);
+        world.runFor(50);
         world.paused.clear();
         world.runFor(3);
         assertThat(world.clusters()).containsExactly(Set.of("a", "b", "c"));
     }
 
     @Test
-    void aMajorityWaitsOnlyBrieflyForANodeThatHangs() {
+    void aMajorityDoesNotWaitForeverForANodeThatHangs() {
         names(3).forEach(name -> world.start(node(name, "x", "a b c")));
-        world.paused.add("c");
-        world.runFor(7);
-        assertThat(world.clusters()).containsExactly(Set.of("a", "b"));
+        world.paused.add("a");
+
+        world.runFor(62);
+
+        assertThat(world.clusters()).containsExactly(Set.of("b", "c"));
+    }
+
+    @Test
+    void aMajorityWaitsForANodeThatStillVotesForItself() {
+        var a = node("a", "x", "a b c");
+        a.receive(new Announcement(new NodeId("b"), "b", "x", "b", 0, "", 2, 2), 2);
+        a.receive(new Announcement(new NodeId("c"), "c", "x", "a", 0, "", 2, 2), 2);
+        assertThat(a.decide(3)).isInstanceOf(Step.Wait.class);
+
+        a.receive(new Announcement(new NodeId("b"), "b", "x", "a", 0, "", 4, 2), 4);
+        assertThat(a.decide(5)).isEqualTo(new Step.Begin());
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.aitta.storage.journal;
 
+import io.aitta.common.Invariant;
 import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.LogIndex;
@@ -13,7 +14,10 @@ import java.util.Optional;
  */
 public final class BinlogState {
     private final PersistentState durable;
+
+    /** Invariant: has all entries of the Raft log. */
     private final History history;
+
     private long sequenceNumber;
 
     public BinlogState() {
@@ -36,6 +40,29 @@ public final class BinlogState {
 
     public long sequenceNumber() {
         return sequenceNumber;
+    }
+
+    /**
+     * Checks a new event before it is applied and written. A checkpoint follows each of these events, and then rows are
+     * purged, so a wrong event would lose entries for good.
+     *
+     * @param applied the log index of the store
+     * @throws Invariant.Broken if the event would let go of entries that are still needed
+     */
+    public void checkNext(BinlogEvent event, long applied) {
+        if (event instanceof BinlogEvent.CheckpointTaken taken) {
+            long index = taken.index().value();
+            long keepFrom = taken.keepFrom().value();
+            Invariant.check(index <= applied, "a checkpoint at entry %d, but the store is at %d", index, applied);
+            Invariant.check(keepFrom <= index + 1, "a checkpoint at entry %d keeps the log from %d", index, keepFrom);
+        } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
+            long index = installed.index().value();
+            Invariant.check(index == applied, "a snapshot of entry %d, but the store is at %d", index, applied);
+        } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
+            long to = trimmed.to().value();
+            long base = durable.log().base().value();
+            Invariant.check(to <= base, "the history is trimmed to entry %d, but the log begins after %d", to, base);
+        }
     }
 
     public BinlogState evolve(BinlogEvent event) {

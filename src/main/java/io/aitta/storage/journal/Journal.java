@@ -127,13 +127,13 @@ public final class Journal implements AutoCloseable {
     /** Existing files take precedence over the setting: a node keeps the local backend that it was created with. */
     private static boolean usesSegments(JournalSettings settings) {
         return settings.backend() != Backend.POSTGRES
-                && (SegmentLog.isIn(settings.directory())
+                && (SegmentDirectory.isIn(settings.directory())
                         || settings.backend() == Backend.SEGMENTS && !H2Database.wasIn(settings.directory()));
     }
 
     /** Whether a file or directory in {@code aitta.journal.dir} is part of a journal. */
     public static boolean isOwnFile(Path file) {
-        return SegmentLog.isOwnFile(file) || H2Database.isOwnFile(file);
+        return SegmentDirectory.isOwnFile(file) || H2Database.isOwnFile(file);
     }
 
     static Journal of(ActorSystem system) {

@@ -33,6 +33,10 @@ final class Location {
         return (segmentNumber << OFFSET_BITS | offset) << LENGTH_BITS | encoded;
     }
 
+    static int slotOf(long segmentNumber) {
+        return (int) (segmentNumber % SLOTS);
+    }
+
     /** The segment's number modulo {@link #SLOTS}. */
     static int slot(long location) {
         return (int) (location >>> (OFFSET_BITS + LENGTH_BITS));

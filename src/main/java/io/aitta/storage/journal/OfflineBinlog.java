@@ -52,7 +52,7 @@ public final class OfflineBinlog implements AutoCloseable {
 
     /** Whether there is a binlog in a directory that this class can read. */
     public static boolean isIn(Path directory) {
-        return SegmentLog.isIn(directory) || Files.exists(H2Database.fileIn(directory));
+        return SegmentDirectory.isIn(directory) || Files.exists(H2Database.fileIn(directory));
     }
 
     /**
@@ -64,7 +64,7 @@ public final class OfflineBinlog implements AutoCloseable {
     public static OfflineBinlog open(Path directory) {
         var binlog = new OfflineBinlog(directory);
         try {
-            if (SegmentLog.isIn(directory)) {
+            if (SegmentDirectory.isIn(directory)) {
                 binlog.readers.add(SegmentLog.openReadOnly(directory));
             }
             if (Files.exists(H2Database.fileIn(directory))) {

@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.CorruptDataException;
+import io.aitta.common.Invariant;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,46 +18,18 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.BooleanSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * One file of a {@link SegmentLog}. A frame is one group commit, and is atomic.
- *
- * <pre>
- *   file     header  frame...  zeros
- *   header   checksum (4)  salt (8)  number (8)  length of the previous segment (4)
- *   frame    checksum (4)  low half of the salt (4)  length (4)  record...  zeros up to a multiple of 8 bytes
- *   record   checksum (4)  length (4)  CRC-32C of the rest (4)  {@link SegmentRecord}
- * </pre>
- *
- * A checksum is the CRC-32C of the rest of the header, of the frame's first 12 bytes, or of the record up to the end of
- * its {@link SegmentRecord.Key}. So recovery can tell which record is corrupt. The checksums of frames and records are
- * XORed with their offset and the low half of the file's random salt, so that neither misplaced data nor a user's value
- * can pass for a frame.
- *
- * <p>Finally, wherever a frame covers the first 8 bytes of a sector, they are XORed with the salt. A frame's part of a
- * sector thus always has the salt in it, and does not look unwritten even if its data is all zeros.
- *
- * <p>One thread writes. Any thread may {@link #read} what is durable.
+ * One file of a {@link SegmentLog}: a header, and {@link Frames}. One thread writes. Any thread may {@link #read} what is
+ * durable.
  */
 final class Segment implements Closeable {
     static final int HEADER_BYTES = 24;
-    private static final int FRAME_HEADER_BYTES = 12;
-    private static final int RECORD_HEADER_BYTES = 12;
-    /**
-     * Frames begin and end at multiples of this many bytes, so that a frame's part of a sector is never shorter than
-     * the salt.
-     */
-    private static final int ALIGNMENT = Long.BYTES;
     /** These bits are set in every salt, so that a few flipped bits cannot turn a salt into zeros. */
     private static final long SALT_BITS = 0x0101010101010101L;
-    /** The unit that a disk writes atomically. */
-    private static final int SECTOR_BYTES = 512;
     /**
      * The maximum size of one read or write of a heap buffer. It is limited because the JDK keeps, for each thread, a
      * direct buffer as large as the thread's largest such transfer.
@@ -69,7 +42,6 @@ final class Segment implements Closeable {
      */
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(4096);
 
-    private static final Logger LOG = LoggerFactory.getLogger(Segment.class);
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /** Opens files and directories. Tests inject disk faults here. */
@@ -84,7 +56,7 @@ final class Segment implements Closeable {
     private final Disk disk;
     private final Path path;
     private final byte[] header;
-    private final long salt;
+    private final Frames frames;
 
     /**
      * The open segment file; null once the segment has an index file. Each read then opens the file again, so that old
@@ -94,13 +66,13 @@ final class Segment implements Closeable {
 
     private volatile @Nullable SegmentIndexFile indexFile;
 
-    /** The offset in the file at which the last durable frame ends. */
+    /** The offset in the file at which the last durable frame ends. Invariant: it only grows, within the file. */
     private volatile int length = HEADER_BYTES;
     /** The offset of the last frame that {@link #scan} found. */
     private int lastFrame = HEADER_BYTES;
 
     private volatile int fileBytes;
-    /** The total size of this segment's live records: those that the {@link SegmentIndex} refers to. */
+    /** The size of the records that the {@link SegmentIndex} refers to. Invariant: positive exactly if there are any. */
     int liveBytes;
 
     @SuppressWarnings("ByteBufferBackingArray") // Every caller passes a heap buffer that covers its whole array.
@@ -109,7 +81,7 @@ final class Segment implements Closeable {
         this.path = path;
         this.file = file;
         this.header = header.array();
-        salt = header.getLong(4);
+        frames = new Frames(header.getLong(4));
         number = header.getLong(12);
         previousLength = header.getInt(20);
         fileBytes = (int) Math.min(file == null ? Files.size(path) : file.size(), Location.MAX_SEGMENT_BYTES);
@@ -191,7 +163,11 @@ final class Segment implements Closeable {
     }
 
     private FileChannel openFile() {
-        return requireNonNull(file, "a segment with an index file is neither scanned nor written");
+        var open = file;
+        if (open == null) {
+            throw Invariant.broken("segment %d is scanned or written although it has an index file", number);
+        }
+        return open;
     }
 
     int length() {
@@ -217,174 +193,9 @@ final class Segment implements Closeable {
     void scan(int durableLength, ByteBuffer content, ObjLongConsumer<SegmentRecord.Key> records, CorruptRecords corrupt)
             throws IOException {
         read(openFile(), path, content.clear().limit(fileBytes), 0);
-        toggleSalt(content, 0);
-        while (true) {
-            boolean isIntact = isIntactFrame(content, length);
-            if (!isIntact && length >= durableLength && isTornTail(content)) {
-                break;
-            }
-            if (length == fileBytes) {
-                throw new CorruptDataException(path + " has " + length + " of the " + durableLength + " bytes written");
-            }
-            int end = isIntact ? length + content.getInt(length + 8) : endOfCorruptFrame(content);
-            for (int at = length + FRAME_HEADER_BYTES; at < end; at += content.getInt(at + 4)) {
-                boolean isCorrupt = !isIntact && !isIntactRecord(content, at, end, at);
-                if (isCorrupt) {
-                    recoverKey(content, at, end);
-                }
-                var key = SegmentRecord.Key.decode(content.position(at + RECORD_HEADER_BYTES));
-                long location = Location.of(number, at, content.getInt(at + 4));
-                records.accept(key, location);
-                if (isCorrupt) {
-                    corrupt.add(new CorruptRecords.Found(key, location, checksumMismatch(at)));
-                }
-            }
-            lastFrame = length;
-            length = aligned(end);
-        }
-        if (!isUnwritten(content, length, fileBytes)) {
-            LOG.warn(
-                    "Dropping an incomplete write at byte {} of {}. Some of its sectors are missing, as after a crash"
-                            + " before its fsync; such a write was never acknowledged",
-                    length,
-                    path);
-        }
-    }
-
-    private int endOfCorruptFrame(ByteBuffer content) throws CorruptDataException {
-        if (!isFrameHeader(content, length)) {
-            correctOneBit(content, length, FRAME_HEADER_BYTES, () -> isFrameHeader(content, length));
-            LOG.warn("Corrected a flipped bit in the frame header at byte {} of {}. Check the disk", length, path);
-        }
-        if (aligned(content.getInt(length + 8)) > content.limit() - length) {
-            throw checksumMismatch(length);
-        }
-        return length + content.getInt(length + 8);
-    }
-
-    private void recoverKey(ByteBuffer content, int at, int end) throws CorruptDataException {
-        if (end - at < RECORD_HEADER_BYTES + SegmentRecord.Key.FIXED_BYTES) {
-            throw checksumMismatch(at);
-        }
-        if (!hasIntactKey(content, at, end, at)) {
-            int bytes = Math.min(keyEnd(content, at), RECORD_HEADER_BYTES + SegmentRecord.Key.MAX_BYTES);
-            correctOneBit(content, at, bytes, () -> hasIntactKey(content, at, end, at));
-        }
-    }
-
-    /**
-     * Finds the single flipped bit that keeps a header from matching its checksum, and corrects it in the buffer.
-     * Throws if there is no such bit. For a header of 100 bytes, other corruption is mistaken for a single flipped bit
-     * with a probability of 2 in 10 million.
-     */
-    private void correctOneBit(ByteBuffer content, int at, int bytes, BooleanSupplier isIntact)
-            throws CorruptDataException {
-        for (int i = at; i < Math.min(at + bytes, content.limit()); i++) {
-            byte found = content.get(i);
-            for (int bit = 0; bit < Byte.SIZE; bit++) {
-                content.put(i, (byte) (found ^ 1 << bit));
-                if (isIntact.getAsBoolean()) {
-                    return;
-                }
-            }
-            content.put(i, found);
-        }
-        throw checksumMismatch(at);
-    }
-
-    private boolean isFrameHeader(ByteBuffer content, int at) {
-        return at + FRAME_HEADER_BYTES <= content.limit()
-                && content.getInt(at + 4) == (int) salt
-                && content.getInt(at + 8) >= FRAME_HEADER_BYTES
-                && content.getInt(at) == checksum(content, at, FRAME_HEADER_BYTES, at);
-    }
-
-    private boolean isIntactFrame(ByteBuffer content, int start) {
-        if (!isFrameHeader(content, start) || aligned(content.getInt(start + 8)) > content.limit() - start) {
-            return false;
-        }
-        int end = start + content.getInt(start + 8);
-        int at = start + FRAME_HEADER_BYTES;
-        while (at < end && isIntactRecord(content, at, end, at)) {
-            at += content.getInt(at + 4);
-        }
-        return at == end;
-    }
-
-    private boolean isIntactRecord(ByteBuffer bytes, int at, int limit, int offset) {
-        return hasIntactKey(bytes, at, limit, offset)
-                && bytes.getInt(at + 8) == crc(bytes, at + 8, bytes.getInt(at + 4) - 8);
-    }
-
-    private boolean hasIntactKey(ByteBuffer bytes, int at, int limit, int offset) {
-        return limit - at >= RECORD_HEADER_BYTES + SegmentRecord.Key.FIXED_BYTES
-                && keyEnd(bytes, at) <= bytes.getInt(at + 4)
-                && bytes.getInt(at + 4) <= limit - at
-                && bytes.getInt(at) == checksum(bytes, at, keyEnd(bytes, at), offset);
-    }
-
-    /** The size of a record up to the end of its key. */
-    private static int keyEnd(ByteBuffer bytes, int at) {
-        return RECORD_HEADER_BYTES + SegmentRecord.Key.sizeAt(bytes, at + RECORD_HEADER_BYTES);
-    }
-
-    /**
-     * Whether the bytes after the last intact frame are a torn write rather than corruption. Each frame is fsynced
-     * before the next is written, so only the last can be torn. A torn frame is missing whole sectors, which read as
-     * zeros or lie past the end of the file; a bad frame with all its sectors was corrupted later. etcd's WAL uses the
-     * same rule.
-     */
-    private boolean isTornTail(ByteBuffer content) {
-        for (int at = length + ALIGNMENT; at < content.limit(); at += ALIGNMENT) {
-            if (isFrameHeader(content, at)) {
-                return false;
-            }
-        }
-        int end = aligned(length + (isFrameHeader(content, length) ? content.getInt(length + 8) : FRAME_HEADER_BYTES));
-        boolean lacksSector = end > content.limit();
-        for (int at = length; at < end && !lacksSector; ) {
-            int sectorEnd = Math.min((at / SECTOR_BYTES + 1) * SECTOR_BYTES, content.limit());
-            lacksSector = isUnwritten(content, at, sectorEnd);
-            at = sectorEnd;
-        }
-        return lacksSector;
-    }
-
-    /**
-     * Whether the file has only zeros in this range, allowing for one flipped bit. The {@code content} must have had
-     * its salt toggled.
-     */
-    private boolean isUnwritten(ByteBuffer content, int from, int to) {
-        int bits = 0;
-        for (int at = from; at < to && bits <= 1; at++) {
-            bits += Integer.bitCount((content.get(at) ^ saltAt(at)) & 0xff);
-        }
-        return bits <= 1;
-    }
-
-    /**
-     * XORs the first 8 bytes of each sector with the salt, which either adds the salt or removes it. The buffer holds
-     * the bytes of the file from {@code offset} on.
-     */
-    private void toggleSalt(ByteBuffer bytes, int offset) {
-        for (int sector = -(offset % SECTOR_BYTES); sector < bytes.limit(); sector += SECTOR_BYTES) {
-            if (sector >= 0 && sector + Long.BYTES <= bytes.limit()) {
-                bytes.putLong(sector, bytes.getLong(sector) ^ salt);
-                continue;
-            }
-            for (int at = Math.max(sector, 0); at < Math.min(sector + Long.BYTES, bytes.limit()); at++) {
-                bytes.put(at, (byte) (bytes.get(at) ^ saltAt(offset + at)));
-            }
-        }
-    }
-
-    private byte saltAt(int offset) {
-        int inSector = offset % SECTOR_BYTES;
-        return inSector < Long.BYTES ? (byte) (salt >>> (Long.BYTES - 1 - inSector) * Byte.SIZE) : 0;
-    }
-
-    private static int aligned(int bytes) {
-        return (bytes + ALIGNMENT - 1) & -ALIGNMENT;
+        var end = new SegmentScanner(path, number, frames, content).scan(durableLength, records, corrupt);
+        lastFrame = end.lastFrame();
+        length = end.length();
     }
 
     /**
@@ -405,38 +216,14 @@ final class Segment implements Closeable {
 
     // ---- writing ------------------------------------------------------------------------------------------------
 
-    /** An upper bound on the size of a frame with these records. */
-    static long maxFrameBytes(List<SegmentRecord> records) {
-        long bytes = FRAME_HEADER_BYTES + ALIGNMENT;
-        for (var record : records) {
-            bytes += RECORD_HEADER_BYTES + record.maxBytes();
-        }
-        return bytes;
-    }
-
     /**
      * Writes a frame after the last durable one. It is durable once {@link #commit} has returned.
      *
-     * @param frame a buffer of at least {@link #maxFrameBytes}
+     * @param frame a buffer of at least {@link Frames#maxFrameBytes}
      * @return the records' locations
      */
     long[] write(List<SegmentRecord> records, ByteBuffer frame) throws IOException {
-        var locations = new long[records.size()];
-        frame.clear().position(FRAME_HEADER_BYTES);
-        for (int i = 0; i < locations.length; i++) {
-            int at = frame.position();
-            records.get(i).encode(frame.position(at + RECORD_HEADER_BYTES));
-            int size = frame.position() - at;
-            frame.putInt(at + 4, size).putInt(at + 8, crc(frame, at + 8, size - 8));
-            frame.putInt(at, checksum(frame, at, keyEnd(frame, at), length + at));
-            locations[i] = Location.of(number, length + at, size);
-        }
-        frame.putInt(4, (int) salt).putInt(8, frame.position());
-        frame.putInt(0, checksum(frame, 0, FRAME_HEADER_BYTES, length));
-        while (frame.position() % ALIGNMENT != 0) {
-            frame.put((byte) 0);
-        }
-        toggleSalt(frame.flip(), length);
+        long[] locations = frames.encode(records, frame, number, length);
         write(openFile(), frame, length);
         fileBytes = Math.max(fileBytes, length + frame.limit());
         return locations;
@@ -454,6 +241,11 @@ final class Segment implements Closeable {
 
     /** Makes the frame that was written durable. */
     void commit(int frameEnd) throws IOException {
+        Invariant.check(
+                length < frameEnd && frameEnd <= fileBytes,
+                "the bytes from %d to %d are committed, but were not written",
+                length,
+                frameEnd);
         sync();
         length = frameEnd;
     }
@@ -480,14 +272,16 @@ final class Segment implements Closeable {
         int start = Location.offset(locations[from]);
         var bytes = ByteBuffer.allocate(Math.min(Location.end(locations[to - 1]), length) - start);
         readAt(bytes, start);
-        toggleSalt(bytes, start);
+        frames.toggleSalt(bytes, start);
         for (int i = from; i < to; i++) {
             int at = Location.offset(locations[i]) - start;
-            if (!isIntactRecord(bytes, at, Math.min(at + Location.length(locations[i]), bytes.limit()), start + at)) {
-                throw checksumMismatch(start + at);
+            if (!frames.isIntactRecord(
+                    bytes, at, Math.min(at + Location.length(locations[i]), bytes.limit()), start + at)) {
+                throw checksumMismatch(path, start + at);
             }
             int size = bytes.getInt(at + 4);
-            records.add(SegmentRecord.decode(bytes.slice(at + RECORD_HEADER_BYTES, size - RECORD_HEADER_BYTES)));
+            records.add(SegmentRecord.decode(
+                    bytes.slice(at + Frames.RECORD_HEADER_BYTES, size - Frames.RECORD_HEADER_BYTES)));
         }
     }
 
@@ -522,12 +316,8 @@ final class Segment implements Closeable {
         }
     }
 
-    private CorruptDataException checksumMismatch(int offset) {
+    static CorruptDataException checksumMismatch(Path path, int offset) {
         return new CorruptDataException("checksum mismatch at byte " + offset + " of " + path);
-    }
-
-    private int checksum(ByteBuffer bytes, int at, int size, int offset) {
-        return crc(bytes, at, size) ^ (int) salt ^ offset;
     }
 
     /** The CRC of a structure without its first four bytes, which are for the checksum. */

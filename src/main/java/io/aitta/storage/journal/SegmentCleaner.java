@@ -1,5 +1,6 @@
 package io.aitta.storage.journal;
 
+import io.aitta.common.Invariant;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -34,14 +35,24 @@ final class SegmentCleaner {
     private volatile boolean isSpaceLow;
     private long pausedUntil = System.nanoTime();
 
-    /**
-     * The segment that is being rewritten; null if there is none. {@link #locations} has the records that were live
-     * when the rewrite started, and {@link #next} is the index of the next one to copy.
-     */
-    private @Nullable Segment source;
+    /** The copying of a segment's live records. Invariant: once all are copied, the segment is dead. */
+    private static final class Rewrite {
+        final Segment source;
 
-    private long[] locations = new long[0];
-    private int next;
+        /** The records that were live when the rewrite started. */
+        final long[] locations;
+
+        /** The position in {@link #locations} of the next record to copy. */
+        int next;
+
+        Rewrite(Segment source, long[] locations) {
+            this.source = source;
+            this.locations = locations;
+        }
+    }
+
+    /** Null if no segment is being rewritten. */
+    private @Nullable Rewrite inProgress;
 
     SegmentCleaner(SegmentLog log, JournalSettings settings, Corruption corruption) {
         this.log = log;
@@ -69,8 +80,7 @@ final class SegmentCleaner {
         boolean isSealed = oldest != log.active();
         if (log.isOldestDead()) {
             log.deleteOldest();
-            source = null;
-            locations = new long[0];
+            inProgress = null;
             return true;
         }
         boolean isDue = isSealed && oldest.liveBytes <= oldest.length() / SPARSE || hasTooMuchGarbage();
@@ -94,16 +104,20 @@ final class SegmentCleaner {
     }
 
     private void rewriteSome(Segment segment, long nanos) throws IOException {
-        boolean begins = source != segment;
+        var rewrite = inProgress;
         // If this step fails, the next one starts over from the index.
-        source = null;
+        inProgress = null;
         List<SegmentRecord> live;
         try {
-            if (begins) {
-                locations = log.liveIn(segment);
-                next = 0;
+            if (rewrite == null || rewrite.source != segment) {
+                rewrite = new Rewrite(segment, log.records().liveIn(segment));
             }
-            live = readSome(nanos);
+            Invariant.check(
+                    rewrite.next < rewrite.locations.length,
+                    "segment %d has %d live bytes, but no live record",
+                    segment.number,
+                    segment.liveBytes);
+            live = readSome(rewrite, nanos);
         } catch (IOException e) {
             // New writes do not depend on this file, so they continue.
             LOG.error("An old segment of the journal cannot be read, so the journal cannot shrink", e);
@@ -114,23 +128,25 @@ final class SegmentCleaner {
         if (!live.isEmpty()) {
             log.append(live);
         }
-        source = segment;
+        inProgress = rewrite;
     }
 
-    private List<SegmentRecord> readSome(long nanos) throws IOException {
+    private List<SegmentRecord> readSome(Rewrite rewrite, long nanos) throws IOException {
         var live = new ArrayList<SegmentRecord>();
         long until = System.nanoTime() + nanos;
         long bytes = 0;
         do {
             var records = new ArrayList<SegmentRecord>();
-            log.readSome(locations, next, records);
+            log.records().readSome(rewrite.locations, rewrite.next, records);
             for (var record : records) {
-                if (log.index().isLive(record.key(), locations[next++])) {
+                if (log.index().isLive(record.key(), rewrite.locations[rewrite.next++])) {
                     live.add(record);
                     bytes += record.maxBytes();
                 }
             }
-        } while (next < locations.length && bytes < settings.groupBytes() && System.nanoTime() - until < 0);
+        } while (rewrite.next < rewrite.locations.length
+                && bytes < settings.groupBytes()
+                && System.nanoTime() - until < 0);
         return live;
     }
 }

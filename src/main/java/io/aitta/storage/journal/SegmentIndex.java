@@ -1,7 +1,6 @@
 package io.aitta.storage.journal;
 
-import static java.util.Objects.requireNonNull;
-
+import io.aitta.common.Invariant;
 import io.aitta.storage.journal.SegmentIndexFile.Contents;
 import io.aitta.storage.journal.SegmentIndexFile.EventRun;
 import io.aitta.storage.journal.SegmentIndexFile.OtherRecord;
@@ -77,7 +76,9 @@ final class SegmentIndex {
         }
 
         void add(long location) {
-            requireNonNull(locations, "a segment with an index file gets no more events");
+            if (locations == null) {
+                throw Invariant.broken("a segment with an index file gets another event");
+            }
             if (position + count == locations.length) {
                 locations = Arrays.copyOf(locations, 2 * locations.length);
             }
@@ -122,7 +123,7 @@ final class SegmentIndex {
     }
 
     private static final class Binlog {
-        /** In the order of their sequence numbers. None is empty. */
+        /** Invariant: in the order of their sequence numbers, without overlaps. None is empty. */
         final ArrayList<Run> runs = new ArrayList<>();
 
         final TreeMap<Long, Snapshot> snapshots = new TreeMap<>();
@@ -221,7 +222,7 @@ final class SegmentIndex {
         long number = record.sequenceNumber();
         var binlog = binlogs.computeIfAbsent(id, unused -> new Binlog());
         switch (record.kind()) {
-            case EVENT -> throw new IllegalArgumentException("event " + number + " of " + id + " belongs in a run");
+            case EVENT -> throw Invariant.broken("event %d of %s is indexed outside a run", number, id);
             case SNAPSHOT -> {
                 var old = binlog.snapshots.put(number, new Snapshot(number, record.writtenAtMillis(), location));
                 replace(old == null ? 0 : old.location(), location);
@@ -283,15 +284,21 @@ final class SegmentIndex {
     }
 
     private void insert(String id, Binlog binlog, int at, Run run) {
-        binlog.runs.add(at, run);
+        var runs = binlog.runs;
+        Invariant.check(
+                (at == 0 || runs.get(at - 1).end() <= run.first)
+                        && (at == runs.size() || run.end() <= runs.get(at).first),
+                "the events from %d to %d overlap with others in the index",
+                run.first,
+                run.end());
+        runs.add(at, run);
         runCount++;
         if (run.locations != null) {
             unfiled(run.slot).runs().add(new OwnedRun(id, run));
         }
     }
 
-    // ---- index files; only for the thread that changes the index
-    // -------------------------------------------------------
+    // ---- index files; only for the thread that changes the index ------------------------------------------------
 
     private Unfiled unfiled(int slot) {
         return unfiled.computeIfAbsent(slot, unused -> new Unfiled(new ArrayList<>(), new ArrayList<>()));
@@ -327,6 +334,16 @@ final class SegmentIndex {
             position += owned.run().count;
         }
         unfiled.remove(slot);
+    }
+
+    /**
+     * Whether a segment has the first live event, a checkpoint or the live deletion record of any binlog. These are the
+     * records that keep the oldest segment alive, and finding them does not take a visit of the whole index.
+     */
+    boolean beginsIn(int slot) {
+        return othersIn(slot).findAny().isPresent()
+                || binlogs.values().stream()
+                        .anyMatch(binlog -> !binlog.runs.isEmpty() && binlog.runs.get(0).slot == slot);
     }
 
     /** The live events of a segment. This visits the whole index, so it must not hold the lock that readers need. */

@@ -163,7 +163,7 @@ final class SegmentIndexFile {
             }
         }
         for (long location : found) {
-            if (Location.slot(location) != SegmentLog.slotOf(segment.number)
+            if (Location.slot(location) != Location.slotOf(segment.number)
                     || Location.offset(location) >= segment.length()) {
                 throw new CorruptDataException(path + " has a location outside its segment");
             }

@@ -31,7 +31,7 @@ final class SegmentJournal implements JournalEngine {
         var records = events.stream()
                 .map(event -> new SegmentRecord(Kind.EVENT, persistenceId, event))
                 .toList();
-        return writer.submit(persistenceId, Segment.maxFrameBytes(records), frame -> {
+        return writer.submit(persistenceId, Frames.maxFrameBytes(records), frame -> {
             long highest = index.highest(persistenceId);
             for (var event : events) {
                 if (event.sequenceNumber() <= highest) {

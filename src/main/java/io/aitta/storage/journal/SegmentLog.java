@@ -1,45 +1,22 @@
 package io.aitta.storage.journal;
 
-import static java.nio.file.StandardOpenOption.READ;
-import static java.nio.file.StandardOpenOption.WRITE;
-import static java.util.Objects.requireNonNull;
-
 import com.google.common.io.Closer;
-import com.google.common.util.concurrent.Uninterruptibles;
-import io.aitta.common.CorruptDataException;
 import io.aitta.common.HeapShare;
-import io.aitta.config.DataDirectory;
-import io.aitta.config.DurableFile;
+import io.aitta.common.Invariant;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * An append-only log in numbered {@link Segment} files, which all binlogs of a node share, as in TiKV's raft-engine.
- * Opening builds the {@link SegmentIndex}. It scans the newest segments and checks their checksums. Of each older segment it
- * reads only the summary in its {@link SegmentIndexFile}, so corruption there is found when the record is read.
+ * This class orders the writes to the files. {@link SegmentLoader} reads them at the start, and {@link SegmentReader} later.
  *
  * <ul>
  *   <li>The index has only durable records, so no reader sees data that a crash could lose.
@@ -52,8 +29,6 @@ import org.slf4j.LoggerFactory;
  * <p>One thread writes. Any thread may read, but must not be interrupted meanwhile, because that closes the file.
  */
 final class SegmentLog implements BinlogReader {
-    private static final String DIRECTORY = "segments";
-    private static final String MANIFEST = "segments.manifest";
     /**
      * After a frame below this size, the file is preallocated with zeros, which the next frames overwrite. That is
      * faster, because an fsync that changes a file's size must also commit the file system's journal. Larger frames
@@ -62,19 +37,9 @@ final class SegmentLog implements BinlogReader {
     private static final int SMALL_FRAME_BYTES = 32 << 10;
 
     private static final int PREALLOCATED_BYTES = 512 << 10;
+
     /** The size of the test write that checks whether the disk is still full. */
     private static final int PROBE_BYTES = 4 << 20;
-    /** Records at most this far apart are read with one system call. */
-    private static final int MAX_GAP_BYTES = 8 << 10;
-
-    /**
-     * This many of the newest segments get no index file, and keep their locations in the heap. Nearly all reads go to
-     * these segments, and they hold the events that a restart replays.
-     */
-    private static final int RECENT_SEGMENTS = 4;
-
-    /** Opening reads this many index files at a time, because a cloud volume needs a millisecond for each read. */
-    private static final int PARALLEL_INDEX_READS = 32;
 
     /**
      * The maximum heap for the index. The index has a run for each segment and each binlog with events in that segment:
@@ -82,42 +47,47 @@ final class SegmentLog implements BinlogReader {
      */
     private static final long MAX_INDEX_BYTES = HeapShare.heapBytes() / 32;
 
-    private static final Logger LOG = LoggerFactory.getLogger(SegmentLog.class);
-    private static final String SEGMENT_SUFFIX = ".log";
-    private static final String INDEX_SUFFIX = ".index";
-    private static final int MAX_READ_BYTES = 1 << 20;
     private static final int MAX_KEPT_BUFFER_BYTES = 8 << 20;
 
-    private final Segment.Disk disk;
-    private final Path directory;
-    private final int segmentBytes;
-    private final Map<Integer, Segment> bySlot = new ConcurrentHashMap<>();
-    private final SegmentIndex index = new SegmentIndex(this::count);
+    /** A write leaves {@link #WRITABLE} before it touches a file, so any exception leaves the state that describes the log. */
+    private enum State {
+        /** The files and the index agree. Invariant: only in this state does a write begin. */
+        WRITABLE,
+        /** The files may have a part of a write, which {@link #repair} removes. A log is opened in this state. */
+        DIRTY,
+        /** A durable frame is only partly indexed. Only opening the log again recovers from that. */
+        INDEX_INCOMPLETE
+    }
 
-    private FileChannel manifest;
+    private final SegmentDirectory directory;
+    private final SegmentSet segments;
+    private final SegmentIndex index;
+    private final SegmentReader reader;
+    private final FileChannel manifest;
+    private final int segmentBytes;
+
+    private State state = State.DIRTY;
+
+    /** Invariant: the set has exactly the segments from this one to {@link #active}, and the manifest lists all live ones. */
     private Segment oldest;
+
     private Segment active;
     private ByteBuffer keptBuffer = ByteBuffer.allocateDirect(0);
     private long bytes;
-    private volatile long liveBytes;
     private long syncNanos;
-    /** True while a durable frame is only partly indexed. The log must be reopened to recover from that. */
-    private boolean isIndexBehind;
 
-    @SuppressWarnings("NullAway.Init") // recover sets the manifest and the segments.
-    private SegmentLog(Segment.Disk disk, Path journalDirectory, int segmentBytes) {
-        this.disk = disk;
-        this.directory = journalDirectory.resolve(DIRECTORY);
+    private SegmentLog(SegmentSet segments, FileChannel manifest, SegmentManifest listed, int segmentBytes) {
+        this.directory = segments.directory;
+        this.segments = segments;
+        this.index = segments.index;
+        this.reader = new SegmentReader(segments);
+        this.manifest = manifest;
         this.segmentBytes = segmentBytes;
-    }
-
-    /** Whether the directory of a journal has a log, or a part of one. */
-    static boolean isIn(Path journalDirectory) {
-        return Files.exists(journalDirectory.resolve(MANIFEST)) || Files.exists(journalDirectory.resolve(DIRECTORY));
-    }
-
-    static boolean isOwnFile(Path file) {
-        return file.endsWith(MANIFEST) || file.endsWith(DIRECTORY);
+        oldest = segments.get(listed.first());
+        active = segments.get(listed.last());
+        bytes = LongStream.rangeClosed(listed.first(), listed.last())
+                .map(number -> segments.get(number).length())
+                .sum();
     }
 
     /**
@@ -127,42 +97,33 @@ final class SegmentLog implements BinlogReader {
      * @throws JournalException if the log is corrupt, partly missing, of another version, or not writable
      */
     static SegmentLog open(Segment.Disk disk, Path journalDirectory, int segmentBytes) {
-        return new SegmentLog(disk, journalDirectory, segmentBytes).recover(true);
+        return recover(new SegmentDirectory(disk, journalDirectory), segmentBytes, true);
     }
 
     /** Opens a log without writing to it, and scans all segments. Any corrupt record that is not garbage is an error. */
     static SegmentLog openReadOnly(Path journalDirectory) {
-        return new SegmentLog(Segment.Disk.REAL, journalDirectory, 0).recover(false);
+        return recover(new SegmentDirectory(Segment.Disk.REAL, journalDirectory), 0, false);
     }
 
-    // ---- recovery -----------------------------------------------------------------------------------------------
-
-    private SegmentLog recover(boolean isWritable) {
+    private static SegmentLog recover(SegmentDirectory directory, int segmentBytes, boolean isWritable) {
+        var opened = Closer.create();
         try {
-            Path path = directory.resolveSibling(MANIFEST);
-            if (isWritable && !Files.exists(path) && !hasFramesAfter(0)) {
-                create(path);
-            }
-            if (!Files.exists(path) || !Files.exists(directory)) {
-                throw JournalException.missing(Files.exists(path) ? directory : path);
-            }
-            manifest = isWritable ? disk.open(path, READ, WRITE) : disk.open(path, READ);
-            var corrupt = load(SegmentManifest.read(manifest, path), isWritable);
+            var manifest = directory.openManifest(isWritable);
+            opened.register(manifest);
+            var segments = new SegmentSet(directory);
+            opened.register(segments);
+            var listed = SegmentManifest.read(manifest, directory.manifestPath());
+            var corrupt = new SegmentLoader(segments).load(listed, isWritable);
+            var log = new SegmentLog(segments, manifest, listed, segmentBytes);
             if (isWritable) {
-                var replacements = corrupt.replacements(this);
-                active.rewriteLastFrame();
-                repair();
-                if (!replacements.isEmpty()) {
-                    append(replacements);
-                }
-                writeIndexFiles();
+                log.becomeWritable(corrupt.replacements(log));
             }
-            corrupt.requireGarbage(index);
-            return this;
+            corrupt.requireGarbage(segments.index);
+            return log;
         } catch (IOException | RuntimeException e) {
-            var failure = explain(e);
+            var failure = explain(directory, e);
             try {
-                close();
+                opened.close();
             } catch (IOException also) {
                 failure.addSuppressed(also);
             }
@@ -170,7 +131,7 @@ final class SegmentLog implements BinlogReader {
         }
     }
 
-    private JournalException explain(Exception e) {
+    private static JournalException explain(SegmentDirectory directory, Exception e) {
         if (e instanceof JournalException explained) {
             return explained;
         }
@@ -179,123 +140,18 @@ final class SegmentLog implements BinlogReader {
                 : new JournalException("the binlog in " + directory + " cannot be opened: " + e, e);
     }
 
-    private void create(Path manifestPath) throws IOException {
-        Files.createDirectories(directory, DataDirectory.OF_OWNER);
-        Segment.create(disk, pathOf(1), 1, 0).close();
-        DurableFile.syncParent(directory);
-        DurableFile.replace(
-                manifestPath,
-                new SegmentManifest(1, 1, Segment.HEADER_BYTES).encode().array());
+    private void becomeWritable(List<SegmentRecord> replacements) throws IOException {
+        active.rewriteLastFrame();
+        repair();
+        if (!replacements.isEmpty()) {
+            append(replacements);
+        }
+        writeIndexFiles();
     }
 
-    private CorruptRecords load(SegmentManifest expected, boolean isWritable) throws IOException {
-        if (hasFramesAfter(expected.last())) {
-            throw new CorruptDataException("it has newer segments than " + MANIFEST + " names");
-        }
-        var corrupt = new CorruptRecords();
-        var content = ByteBuffer.allocate(0);
-        var summaries = Map.<Long, SegmentIndexFile.Summary>of();
-        for (long number = expected.first(); number <= expected.last(); number++) {
-            if ((number - expected.first()) % PARALLEL_INDEX_READS == 0) {
-                summaries = readSummaries(number, Math.min(number + PARALLEL_INDEX_READS, expected.last()));
-            }
-            boolean isLast = number == expected.last();
-            boolean isIndexed = add(number, summaries.get(number), isWritable && isLast);
-            if (content.capacity() < active.fileBytes() && !(isIndexed && isWritable)) {
-                content = ByteBuffer.allocate(active.fileBytes());
-            }
-            if (!isIndexed) {
-                active.scan(isLast ? expected.durableLength() : sealedLength(number), content, index::apply, corrupt);
-                // Write the index file right away, because the locations of all segments' events might not fit into the
-                // heap.
-                if (isWritable && corrupt.isEmpty() && number <= expected.last() - RECENT_SEGMENTS) {
-                    writeIndexFile(active);
-                }
-            } else if (!isWritable) {
-                verify(number, content, corrupt);
-            }
-            bytes += active.length();
-        }
-        oldest = segment(expected.first());
-        return corrupt;
-    }
-
-    /**
-     * Adds the next segment during recovery, and makes it the active segment.
-     *
-     * @param summary null if the segment has no valid index file
-     * @return whether the index has the segment's records now; otherwise the caller must scan the segment
-     */
-    private boolean add(long number, SegmentIndexFile.@Nullable Summary summary, boolean isWritable)
-            throws IOException {
-        var indexed = summary == null ? Optional.<Segment>empty() : Segment.of(disk, pathOf(number), number, summary);
-        active = indexed.isPresent() ? indexed.get() : Segment.open(disk, pathOf(number), number, isWritable);
-        bySlot.put(slotOf(number), active);
-        if (summary != null && indexed.isPresent()) {
-            index.load(slotOf(number), summary.contents());
-        }
-        return indexed.isPresent();
-    }
-
-    /**
-     * Reads in parallel the index file summaries of the segments from {@code first} to {@code end} (exclusive), by
-     * segment number. Segments without a valid index file are left out.
-     */
-    private Map<Long, SegmentIndexFile.Summary> readSummaries(long first, long end) {
-        var reads = new HashMap<Long, FutureTask<Optional<SegmentIndexFile.Summary>>>();
-        for (long number = first; number < end; number++) {
-            Path path = indexPathOf(number);
-            if (Files.exists(path)) {
-                reads.put(number, new FutureTask<>(() -> SegmentIndexFile.read(disk, path)));
-                new Thread(reads.get(number), "aitta-journal-opener").start();
-            }
-        }
-        var summaries = new HashMap<Long, SegmentIndexFile.Summary>();
-        reads.forEach((number, read) -> {
-            try {
-                requireNonNull(Uninterruptibles.getUninterruptibly(read))
-                        .ifPresent(summary -> summaries.put(number, summary));
-            } catch (ExecutionException e) {
-                LOG.warn("{} cannot be read, so its segment is scanned", indexPathOf(number), e.getCause());
-            }
-        });
-        return summaries;
-    }
-
-    /** The length of a segment other than the last, which is recorded in the header of the following segment. */
-    private int sealedLength(long number) throws IOException {
-        try (var next = Segment.open(disk, pathOf(number + 1), number + 1, false)) {
-            return next.previousLength;
-        }
-    }
-
-    /** Checks all checksums of a segment whose records are in the index already. */
-    private void verify(long number, ByteBuffer content, CorruptRecords corrupt) throws IOException {
-        try (var segment = Segment.open(disk, pathOf(number), number, false)) {
-            segment.scan(sealedLength(number), content, (key, location) -> {}, corrupt);
-        }
-    }
-
-    private boolean hasFramesAfter(long segmentNumber) throws IOException {
-        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
-            if (number > segmentNumber && Files.size(pathOf(number)) > Segment.HEADER_BYTES) {
-                return true;
-            }
-        }
-        return false;
-    }
-
-    private List<Long> numbersOnDisk(String suffix) throws IOException {
-        if (!Files.exists(directory)) {
-            return List.of();
-        }
-        try (var files = Files.list(directory)) {
-            return files.map(file -> file.getFileName().toString())
-                    .filter(Pattern.compile("[0-9a-f]{16}" + Pattern.quote(suffix))
-                            .asMatchPredicate())
-                    .map(name -> Long.parseLong(name.substring(0, 16), 16))
-                    .toList();
-        }
+    /** Whether {@link #repair} can undo the write that has failed. */
+    boolean isRepairable() {
+        return state != State.INDEX_INCOMPLETE;
     }
 
     /**
@@ -304,26 +160,16 @@ final class SegmentLog implements BinlogReader {
      * failed fsync is truncated instead.
      */
     void repair() throws IOException {
-        if (isIndexBehind) {
-            throw new IOException("the index of the binlog in " + directory + " is incomplete; restart the node");
-        }
+        Invariant.check(isRepairable(), "the journal is repaired by an incomplete index");
+        state = State.DIRTY;
         active.truncate();
         active.sync();
         writeManifest(oldest, active);
-        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
-            if (number < oldest.number || number > active.number) {
-                Files.delete(pathOf(number));
-            }
-        }
-        for (long number : numbersOnDisk(INDEX_SUFFIX)) {
-            if (number < oldest.number || number >= active.number) {
-                Files.delete(indexPathOf(number));
-            }
-        }
+        directory.deleteLeftovers(oldest.number, active.number);
         // Delete dead segments here: the test write below may need their space, and the cleaner does not run until that
         // write has succeeded.
         while (isOldestDead()) {
-            deleteOldest();
+            dropOldest();
         }
         try {
             active.preallocate(active.length() + Math.min(PROBE_BYTES, segmentBytes));
@@ -331,17 +177,24 @@ final class SegmentLog implements BinlogReader {
         } finally {
             active.truncate();
         }
+        state = State.WRITABLE;
     }
 
-    // ---- writing ------------------------------------------------------------------------------------------------
+    private void beginWrite() {
+        Invariant.check(state == State.WRITABLE, "the journal is written before it is repaired");
+        state = State.DIRTY;
+    }
 
-    /** Appends records atomically, with one fsync. They become visible to readers once they are durable.
-     * A frame that is larger than a segment gets a file of its own. */
+    /**
+     * Appends records atomically, with one fsync. They become visible to readers once they are durable. A frame that is
+     * larger than a segment gets a file of its own.
+     */
     void append(List<SegmentRecord> records) throws IOException {
-        int maxBytes = Math.toIntExact(Segment.maxFrameBytes(records));
+        int maxBytes = Math.toIntExact(Frames.maxFrameBytes(records));
         if (active.length() > Segment.HEADER_BYTES && active.length() + maxBytes > segmentBytes) {
             roll();
         }
+        beginWrite();
         var frame = bufferFor(maxBytes);
         long[] locations = active.write(records, frame);
         int size = frame.limit();
@@ -353,11 +206,11 @@ final class SegmentLog implements BinlogReader {
         active.commit(end);
         syncNanos = System.nanoTime() - written;
         bytes += size;
-        isIndexBehind = true;
+        state = State.INDEX_INCOMPLETE;
         for (int i = 0; i < locations.length; i++) {
             index.apply(records.get(i).key(), locations[i]);
         }
-        isIndexBehind = false;
+        state = State.WRITABLE;
     }
 
     private ByteBuffer bufferFor(int frameBytes) {
@@ -372,7 +225,7 @@ final class SegmentLog implements BinlogReader {
 
     /** Whether the disk has space for records of this size, and for the preallocation after them. */
     boolean hasSpaceFor(int recordBytes) {
-        return directory.toFile().getUsableSpace() > recordBytes + 2L * PREALLOCATED_BYTES;
+        return directory.usableBytes() > recordBytes + 2L * PREALLOCATED_BYTES;
     }
 
     /** How long the fsync of the last {@link #append} took, in nanoseconds. */
@@ -382,49 +235,33 @@ final class SegmentLog implements BinlogReader {
 
     /** Rolls over to a new segment. */
     void roll() throws IOException {
-        if (bySlot.size() == Location.SLOTS) {
+        if (segments.isFull()) {
             throw new IOException("there are " + Location.SLOTS + " segments; raise aitta.journal.segment-size");
         }
+        beginWrite();
         active.truncate();
-        var next = Segment.create(disk, pathOf(active.number + 1), active.number + 1, active.length());
+        var next =
+                Segment.create(directory.disk, directory.pathOf(active.number + 1), active.number + 1, active.length());
         try {
             writeManifest(oldest, next);
         } catch (IOException | RuntimeException e) {
             next.close();
             throw e;
         }
-        bySlot.put(slotOf(next.number), next);
+        segments.add(next);
         bytes += next.length();
         active = next;
+        state = State.WRITABLE;
         writeIndexFiles();
     }
 
-    /** Writes the missing index files of all segments except the {@link #RECENT_SEGMENTS} newest. */
+    /** Writes the missing index files of all segments except the {@link #SegmentSet.RECENT_SEGMENTS} newest. */
     private void writeIndexFiles() {
-        for (long number = oldest.number; number <= active.number - RECENT_SEGMENTS; number++) {
-            if (segment(number).indexFile() == null && !writeIndexFile(segment(number))) {
+        for (long number = oldest.number; number <= active.number - SegmentSet.RECENT_SEGMENTS; number++) {
+            if (segments.get(number).indexFile() == null && !segments.writeIndexFile(segments.get(number))) {
                 return;
             }
         }
-    }
-
-    /**
-     * @return false if the index file could not be written. The locations then stay in the heap until the next attempt
-     */
-    private boolean writeIndexFile(Segment segment) {
-        int slot = slotOf(segment.number);
-        Path path = indexPathOf(segment.number);
-        try {
-            segment.indexedBy(
-                    SegmentIndexFile.write(disk, path, segment, index.contentsOf(slot), index.locationsOf(slot)));
-        } catch (IOException e) {
-            LOG.warn("The index file {} cannot be written yet: {}", path, e.toString());
-        }
-        boolean isWritten = segment.indexFile() != null;
-        if (isWritten) {
-            index.release(slot);
-        }
-        return isWritten;
     }
 
     /** Whether the oldest segment has no live records and is not the active segment, so that it can be deleted. */
@@ -434,13 +271,22 @@ final class SegmentLog implements BinlogReader {
 
     /** Deletes the oldest segment, which must be {@link #isOldestDead dead}. */
     void deleteOldest() throws IOException {
+        beginWrite();
+        dropOldest();
+        state = State.WRITABLE;
+    }
+
+    private void dropOldest() throws IOException {
         var dead = oldest;
-        writeManifest(segment(dead.number + 1), active);
-        oldest = segment(dead.number + 1);
+        // The deletion cannot be undone, so it does not rest on the count of live bytes alone.
+        Invariant.check(
+                isOldestDead() && !index.beginsIn(Location.slotOf(dead.number)),
+                "segment %d is deleted although it has live records",
+                dead.number);
+        writeManifest(segments.get(dead.number + 1), active);
+        oldest = segments.get(dead.number + 1);
         bytes -= dead.length();
-        index.release(slotOf(dead.number));
-        bySlot.remove(slotOf(dead.number)).delete();
-        Files.deleteIfExists(indexPathOf(dead.number));
+        segments.delete(dead);
     }
 
     /** Records the length of the log, so that later corruption of its tail is detected. */
@@ -450,12 +296,6 @@ final class SegmentLog implements BinlogReader {
 
     private void writeManifest(Segment first, Segment last) throws IOException {
         new SegmentManifest(first.number, last.number, last.length()).write(manifest);
-    }
-
-    @SuppressWarnings("NonAtomicVolatileUpdate") // Only one thread writes.
-    private void count(int slot, int change) {
-        requireNonNull(bySlot.get(slot)).liveBytes += change;
-        liveBytes += change;
     }
 
     Segment oldest() {
@@ -472,7 +312,7 @@ final class SegmentLog implements BinlogReader {
     }
 
     long liveBytes() {
-        return liveBytes;
+        return segments.liveBytes();
     }
 
     /**
@@ -485,18 +325,20 @@ final class SegmentLog implements BinlogReader {
         double indexUse = (double) index.heapBytes() / MAX_INDEX_BYTES;
         // Extrapolate from the index only when it has used half of its limit, because a small index says nothing about
         // how it will grow.
-        return indexUse < 0.5 ? bySlots : Math.min(bySlots, (long) (liveBytes / indexUse));
+        return indexUse < 0.5 ? bySlots : Math.min(bySlots, (long) (liveBytes() / indexUse));
     }
-
-    // ---- reading ------------------------------------------------------------------------------------------------
 
     SegmentIndex index() {
         return index;
     }
 
+    SegmentReader records() {
+        return reader;
+    }
+
     /** The size on disk, with preallocated space. */
     long fileBytes() {
-        return bySlot.values().stream().mapToLong(Segment::fileBytes).sum();
+        return segments.fileBytes();
     }
 
     @Override
@@ -506,176 +348,19 @@ final class SegmentLog implements BinlogReader {
 
     @Override
     public List<EventRow> events(String persistenceId, long from, long to, long maxBytes) throws IOException {
-        var rows = new ArrayList<EventRow>();
-        long left = maxBytes;
-        for (long next = from; ; ) {
-            var slice = index.events(persistenceId, next, to, left).orElse(null);
-            // Also stop if the next rows were purged during the read: continuing after them would leave a gap in the
-            // result.
-            if (slice == null || !rows.isEmpty() && (left <= 0 || next <= index.deletedTo(persistenceId))) {
-                return rows;
-            }
-            try {
-                long[] locations = locationsOf(slice.slot(), List.of(slice));
-                int fitting = 0;
-                long bytes = 0;
-                while (fitting < locations.length
-                        && (bytes + Location.length(locations[fitting]) <= left || rows.isEmpty() && fitting == 0)) {
-                    bytes += Location.length(locations[fitting++]);
-                }
-                rows.addAll(readEvents(persistenceId, slice, Arrays.copyOf(locations, fitting)));
-                left = fitting < locations.length ? 0 : left - bytes;
-                next = slice.first() + fitting;
-            } catch (ClosedChannelException | NoSuchFileException e) {
-                requireDeleted(slice.slot(), e);
-            }
-        }
-    }
-
-    private List<EventRow> readEvents(String persistenceId, SegmentIndex.Slice slice, long[] locations)
-            throws IOException {
-        var records = new ArrayList<SegmentRecord>(locations.length);
-        while (records.size() < locations.length) {
-            readSome(locations, records.size(), records);
-        }
-        for (int i = 0; i < records.size(); i++) {
-            var key = records.get(i).key();
-            if (key.sequenceNumber() != slice.first() + i
-                    || !key.persistenceId().equals(persistenceId)) {
-                var segment = existing(slice.slot());
-                throw scanAtNextStart(
-                        segment, new CorruptDataException(indexPathOf(segment.number) + " has a wrong location"));
-            }
-        }
-        return records.stream().map(SegmentRecord::row).toList();
+        return reader.events(persistenceId, from, to, maxBytes);
     }
 
     @Override
     public Optional<EventRow> newestSnapshot(String persistenceId) throws IOException {
-        return snapshot(persistenceId, SnapshotSelectionCriteria.latest());
-    }
-
-    Optional<EventRow> snapshot(String persistenceId, SnapshotSelectionCriteria criteria) throws IOException {
-        while (true) {
-            var snapshots = index.snapshots(persistenceId, criteria);
-            if (snapshots.isEmpty()) {
-                return Optional.empty();
-            }
-            long location = snapshots.get(0).location();
-            try {
-                var records = new ArrayList<SegmentRecord>();
-                readSome(new long[] {location}, 0, records);
-                return Optional.of(records.get(0).row());
-            } catch (ClosedChannelException | NoSuchFileException e) {
-                requireDeleted(Location.slot(location), e);
-            }
-        }
-    }
-
-    /**
-     * Rethrows a read failure unless its segment was deleted since the lookup. In that case the index has the new
-     * locations of the segment's live records, and the caller retries.
-     */
-    private void requireDeleted(int slot, IOException failure) throws IOException {
-        if (bySlot.containsKey(slot)) {
-            throw failure;
-        }
-    }
-
-    /** The locations of a segment's live records, in ascending order. Only for the thread that writes. */
-    long[] liveIn(Segment segment) throws IOException {
-        int slot = slotOf(segment.number);
-        return LongStream.concat(LongStream.of(locationsOf(slot, index.eventsIn(slot))), index.othersIn(slot))
-                .sorted()
-                .toArray();
-    }
-
-    /**
-     * @param slices all in the segment with this slot, and from one lookup in the index, so that either all or none of
-     *     them have their locations in the heap
-     */
-    private long[] locationsOf(int slot, List<SegmentIndex.Slice> slices) throws IOException {
-        if (slices.isEmpty() || slices.get(0).locations() != null) {
-            return slices.stream()
-                    .flatMapToLong(slice -> LongStream.of(slice.locations()))
-                    .toArray();
-        }
-        var segment = existing(slot);
-        try {
-            return requireNonNull(segment.indexFile()).locations(segment, slices);
-        } catch (CorruptDataException e) {
-            throw scanAtNextStart(segment, e);
-        }
-    }
-
-    /** Adds the record at {@code locations[from]} to a list, and those that follow it closely in the same file. */
-    void readSome(long[] locations, int from, List<SegmentRecord> records) throws IOException {
-        var segment = existing(Location.slot(locations[from]));
-        int to = from + 1;
-        while (to < locations.length
-                && isCloseAfter(locations[to - 1], locations[to])
-                && Location.end(locations[to]) - Location.offset(locations[from]) <= MAX_READ_BYTES) {
-            to++;
-        }
-        try {
-            segment.read(locations, from, to, records);
-        } catch (CorruptDataException e) {
-            throw scanAtNextStart(segment, e);
-        }
-    }
-
-    private Segment existing(int slot) throws ClosedChannelException {
-        var segment = bySlot.get(slot);
-        if (segment == null) {
-            throw new ClosedChannelException();
-        }
-        return segment;
-    }
-
-    /**
-     * Invalidates the segment's index file, so that the next start scans the segment, and returns {@code evidence} for
-     * the caller to throw. Only a scan finds the {@link CorruptRecords} of a segment, and can discard the expendable
-     * ones.
-     */
-    private static CorruptDataException scanAtNextStart(Segment segment, CorruptDataException evidence) {
-        try {
-            if (segment.indexFile() != null) {
-                segment.indexFile().invalidate();
-            }
-        } catch (IOException also) {
-            evidence.addSuppressed(also);
-        }
-        return evidence;
-    }
-
-    private static boolean isCloseAfter(long location, long next) {
-        int gap = Location.offset(next) - Location.end(location);
-        return Location.slot(next) == Location.slot(location)
-                && Location.offset(next) > Location.offset(location)
-                && gap <= MAX_GAP_BYTES;
-    }
-
-    private Segment segment(long number) {
-        return requireNonNull(bySlot.get(slotOf(number)));
-    }
-
-    static int slotOf(long number) {
-        return (int) (number % Location.SLOTS);
-    }
-
-    private Path pathOf(long number) {
-        return directory.resolve(HexFormat.of().toHexDigits(number) + SEGMENT_SUFFIX);
-    }
-
-    private Path indexPathOf(long number) {
-        return directory.resolve(HexFormat.of().toHexDigits(number) + INDEX_SUFFIX);
+        return reader.snapshot(persistenceId, SnapshotSelectionCriteria.latest());
     }
 
     @Override
     public void close() throws IOException {
         try (var files = Closer.create()) {
             files.register(manifest);
-            bySlot.values().forEach(files::register);
+            files.register(segments);
         }
     }
 }

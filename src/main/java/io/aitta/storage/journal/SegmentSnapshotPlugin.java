@@ -20,7 +20,7 @@ public final class SegmentSnapshotPlugin extends SnapshotStore {
 
     @Override
     public Future<Optional<SelectedSnapshot>> doLoadAsync(String persistenceId, SnapshotSelectionCriteria criteria) {
-        var found = journal.readers().submit(() -> segments.reader().snapshot(persistenceId, criteria));
+        var found = journal.readers().submit(() -> segments.reader().records().snapshot(persistenceId, criteria));
         return Futures.toScala(
                 found,
                 snapshot -> snapshot.map(row -> SelectedSnapshot.create(

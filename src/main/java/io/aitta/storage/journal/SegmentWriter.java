@@ -1,5 +1,6 @@
 package io.aitta.storage.journal;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Round;
 import io.aitta.metrics.JournalMetrics;
@@ -55,10 +56,22 @@ final class SegmentWriter implements AutoCloseable {
     private volatile boolean closing;
     /** The {@link System#nanoTime} at which the work in progress started; null if the writer is idle. */
     private volatile @Nullable Long busySinceNanos;
-    /** The error that keeps the log from being written until it is repaired; null while the log can be written. */
-    private volatile @Nullable Throwable failure;
 
-    private long repairAtNanos;
+    private sealed interface State {}
+
+    private record Writing() implements State {}
+
+    /** A write has failed. All writes fail until a repair succeeds. */
+    private record Failed(Throwable cause, long repairAtNanos) implements State {}
+
+    /**
+     * The index cannot be trusted, and a repair or the cleaner could delete live records by it. So the files are left
+     * alone, and all writes fail. The node's next start builds a new index from the files.
+     */
+    private record Halted(String reason) implements State {}
+
+    /** Invariant: no state follows {@link Halted}. */
+    private volatile State state = new Writing();
 
     private static final class Write<T> {
         final String persistenceId;
@@ -131,14 +144,26 @@ final class SegmentWriter implements AutoCloseable {
                 queue.size(),
                 queue.stream().mapToLong(write -> write.bytes).sum(),
                 busySince == null ? 0 : Math.max(0, System.nanoTime() - busySince),
-                Optional.ofNullable(failure).map(JournalException::rootMessage));
+                failure().map(JournalException::rootMessage));
+    }
+
+    /** Why writes fail; empty if they do not. */
+    private Optional<Throwable> failure() {
+        var now = state;
+        if (now instanceof Halted halted) {
+            // Without the cause: a replica would take a broken invariant for its own, and report that its data may be
+            // wrong.
+            return Optional.of(new JournalException(halted.reason()));
+        }
+        return now instanceof Failed failed ? Optional.of(failed.cause()) : Optional.empty();
     }
 
     private void run() {
         boolean isCleaning = true;
         while (!closing || !queue.isEmpty()) {
             if (queue.isEmpty() && !isCleaning) {
-                LockSupport.parkNanos(failure == null ? IDLE_NANOS : repairAtNanos - System.nanoTime());
+                LockSupport.parkNanos(
+                        state instanceof Failed failed ? failed.repairAtNanos() - System.nanoTime() : IDLE_NANOS);
             }
             if (Thread.interrupted()) {
                 LOG.error("The journal's writer was interrupted, which should never happen; it continues");
@@ -155,13 +180,13 @@ final class SegmentWriter implements AutoCloseable {
         try {
             gather(group);
             // Repair without waiting for a write, because replicas recovering from a failure read first.
-            if (failure != null && begun - repairAtNanos >= 0) {
+            if (state instanceof Failed failed && begun - failed.repairAtNanos() >= 0) {
                 log.repair();
-                failure = null;
+                state = new Writing();
                 LOG.info("The journal can be written again");
             }
-            if (failure != null) {
-                fail(group, failure);
+            if (!(state instanceof Writing)) {
+                fail(group);
                 return false;
             }
             commit(group);
@@ -170,19 +195,32 @@ final class SegmentWriter implements AutoCloseable {
             return cleaner.step(Math.max(MIN_CLEANING_NANOS, System.nanoTime() - begun));
         } catch (IOException | RuntimeException | Error e) {
             // Even after an Error, notify the callers and keep running, because this thread is never restarted.
-            if (failure == null) {
-                metrics.failed();
-                LOG.error("Writing to the journal failed; nothing is acknowledged until it is repaired", e);
-            } else {
-                LOG.error("The journal still cannot be written: {}", e.toString());
-            }
-            failure = e;
-            repairAtNanos = System.nanoTime() + settings.reopenDelay().toNanos();
-            fail(group, e);
+            state = stateAfter(e);
+            fail(group);
             return false;
         } finally {
             busySinceNanos = null;
         }
+    }
+
+    private State stateAfter(Throwable failure) {
+        if (state instanceof Halted) {
+            return state;
+        }
+        if (state instanceof Writing) {
+            metrics.failed();
+        }
+        if (failure instanceof Invariant.Broken || !log.isRepairable()) {
+            LOG.error("The journal takes no more writes. Restart the node, and please report this as a bug", failure);
+            return new Halted("an internal error has stopped it (" + JournalException.rootMessage(failure)
+                    + "); restart the node");
+        }
+        if (state instanceof Writing) {
+            LOG.error("Writing to the journal failed; nothing is acknowledged until it is repaired", failure);
+        } else {
+            LOG.error("The journal still cannot be written: {}", failure.toString());
+        }
+        return new Failed(failure, System.nanoTime() + settings.reopenDelay().toNanos());
     }
 
     /**
@@ -212,7 +250,8 @@ final class SegmentWriter implements AutoCloseable {
         Round.run(() -> group.forEach(Write::succeed));
     }
 
-    private static void fail(List<Write<?>> group, Throwable cause) {
+    private void fail(List<Write<?>> group) {
+        var cause = failure().orElseThrow();
         group.forEach(write -> write.future.completeExceptionally(JournalException.writeFailed(cause)));
     }
 
@@ -231,7 +270,7 @@ final class SegmentWriter implements AutoCloseable {
             throw new JournalException("closing the journal was interrupted", e);
         }
         try (log) {
-            if (failure == null) {
+            if (state instanceof Writing) {
                 log.markEnd();
             }
         } catch (IOException e) {

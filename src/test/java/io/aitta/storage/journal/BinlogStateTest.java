@@ -1,7 +1,9 @@
 package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
@@ -48,6 +50,21 @@ class BinlogStateTest {
         append(6);
         state.evolve(new BinlogEvent.HistoryTrimmed(new LogIndex(3), 0));
         assertThat(state.history().keptAfter()).isEqualTo(2);
+    }
+
+    @Test
+    void anEventThatLetsGoOfNeededEntriesBreaksAnInvariant() {
+        append(6);
+        checkpoint(2);
+        var wrong = List.of(
+                new BinlogEvent.CheckpointTaken(new LogIndex(5), TERM, new LogIndex(3)),
+                new BinlogEvent.CheckpointTaken(new LogIndex(4), TERM, new LogIndex(6)),
+                new BinlogEvent.SnapshotInstalled(new LogIndex(9), TERM, Membership.NONE),
+                new BinlogEvent.HistoryTrimmed(new LogIndex(3), 0));
+
+        for (BinlogEvent event : wrong) {
+            assertThatThrownBy(() -> state.checkNext(event, 4)).isInstanceOf(Invariant.Broken.class);
+        }
     }
 
     private void append(int entries) {

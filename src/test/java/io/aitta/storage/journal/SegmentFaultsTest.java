@@ -192,8 +192,8 @@ class SegmentFaultsTest {
                     found.events().put(row.sequenceNumber(), Arrays.hashCode(row.payload()));
                 }
                 for (var snapshot : log.index().snapshots(id, SnapshotSelectionCriteria.latest())) {
-                    var row = log.snapshot(
-                            id, SnapshotSelectionCriteria.create(snapshot.sequenceNumber(), Long.MAX_VALUE));
+                    var row = log.records()
+                            .snapshot(id, SnapshotSelectionCriteria.create(snapshot.sequenceNumber(), Long.MAX_VALUE));
                     found.snapshots()
                             .put(
                                     snapshot.sequenceNumber(),

@@ -1,0 +1,123 @@
+package io.aitta.storage.journal;
+
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.aitta.config.DataDirectory;
+import io.aitta.config.DurableFile;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** The names of a {@link SegmentLog}'s files, and which of these files exist. */
+final class SegmentDirectory {
+    private static final String DIRECTORY = "segments";
+
+    static final String MANIFEST = "segments.manifest";
+
+    private static final String SEGMENT_SUFFIX = ".log";
+
+    private static final String INDEX_SUFFIX = ".index";
+
+    final Segment.Disk disk;
+    private final Path directory;
+
+    SegmentDirectory(Segment.Disk disk, Path journalDirectory) {
+        this.disk = disk;
+        this.directory = journalDirectory.resolve(DIRECTORY);
+    }
+
+    /** Whether the directory of a journal has a log, or a part of one. */
+    static boolean isIn(Path journalDirectory) {
+        return Files.exists(journalDirectory.resolve(MANIFEST)) || Files.exists(journalDirectory.resolve(DIRECTORY));
+    }
+
+    static boolean isOwnFile(Path file) {
+        return file.endsWith(MANIFEST) || file.endsWith(DIRECTORY);
+    }
+
+    Path manifestPath() {
+        return directory.resolveSibling(MANIFEST);
+    }
+
+    Path pathOf(long number) {
+        return directory.resolve(HexFormat.of().toHexDigits(number) + SEGMENT_SUFFIX);
+    }
+
+    Path indexPathOf(long number) {
+        return directory.resolve(HexFormat.of().toHexDigits(number) + INDEX_SUFFIX);
+    }
+
+    /**
+     * @param isWritable if true, a log that does not exist yet is created
+     * @throws JournalException if a part of the log is missing
+     */
+    FileChannel openManifest(boolean isWritable) throws IOException {
+        Path path = manifestPath();
+        if (isWritable && !Files.exists(path) && !hasFramesAfter(0)) {
+            create(path);
+        }
+        if (!Files.exists(path) || !Files.exists(directory)) {
+            throw JournalException.missing(Files.exists(path) ? directory : path);
+        }
+        return isWritable ? disk.open(path, READ, WRITE) : disk.open(path, READ);
+    }
+
+    private void create(Path manifestPath) throws IOException {
+        Files.createDirectories(directory, DataDirectory.OF_OWNER);
+        Segment.create(disk, pathOf(1), 1, 0).close();
+        DurableFile.syncParent(directory);
+        DurableFile.replace(
+                manifestPath,
+                new SegmentManifest(1, 1, Segment.HEADER_BYTES).encode().array());
+    }
+
+    boolean hasFramesAfter(long segmentNumber) throws IOException {
+        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
+            if (number > segmentNumber && Files.size(pathOf(number)) > Segment.HEADER_BYTES) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Deletes the files that a crash or a failed write has left beside the segments from {@code oldest} to {@code active}. */
+    void deleteLeftovers(long oldest, long active) throws IOException {
+        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
+            if (number < oldest || number > active) {
+                Files.delete(pathOf(number));
+            }
+        }
+        for (long number : numbersOnDisk(INDEX_SUFFIX)) {
+            if (number < oldest || number >= active) {
+                Files.delete(indexPathOf(number));
+            }
+        }
+    }
+
+    private List<Long> numbersOnDisk(String suffix) throws IOException {
+        if (!Files.exists(directory)) {
+            return List.of();
+        }
+        try (var files = Files.list(directory)) {
+            return files.map(file -> file.getFileName().toString())
+                    .filter(Pattern.compile("[0-9a-f]{16}" + Pattern.quote(suffix))
+                            .asMatchPredicate())
+                    .map(name -> Long.parseLong(name.substring(0, 16), 16))
+                    .toList();
+        }
+    }
+
+    long usableBytes() {
+        return directory.toFile().getUsableSpace();
+    }
+
+    @Override
+    public String toString() {
+        return directory.toString();
+    }
+}

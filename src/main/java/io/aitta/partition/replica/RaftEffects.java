@@ -7,12 +7,12 @@ import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
 import io.aitta.raft.RaftNode;
 import io.aitta.storage.journal.BinlogState;
-import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
  * Carries out the effects of {@link RaftNode}'s steps: applies committed entries to the store, completes the writes
- * that wait for them, and fetches and installs snapshots. {@link ReplicaLog} decides when. Used only by the
+ * that wait for them, and fetches and installs snapshots. {@link RaftDriver} decides when. Used only by the
  * {@link ReplicaLog} actor.
  */
 final class RaftEffects {
@@ -23,26 +23,21 @@ final class RaftEffects {
     private final InFlightWrites inFlight;
     private final Proposer proposer;
     private final IncomingSnapshot snapshot;
-    private final BiConsumer<Effect.ReadLog, BinlogState> logReader;
+    private final BinlogState state;
+    private final Consumer<Effect.ReadLog> logReader;
 
     /** The bytes of the batch that {@link RaftNode} is asked to append to the log; 0 if there is none. */
     private int proposedBytes;
 
     /** @param logReader starts to read entries from the journal */
-    RaftEffects(
-            ActorContext<ReplicaLog.Command> context,
-            ReplicaContext replicaContext,
-            LocalReplica local,
-            InFlightWrites inFlight,
-            Proposer proposer,
-            IncomingSnapshot snapshot,
-            BiConsumer<Effect.ReadLog, BinlogState> logReader) {
-        this.context = context;
-        this.id = local.id();
-        this.replicaContext = replicaContext;
-        this.local = local;
-        this.inFlight = inFlight;
-        this.proposer = proposer;
+    RaftEffects(LogContext log, BinlogState state, IncomingSnapshot snapshot, Consumer<Effect.ReadLog> logReader) {
+        this.context = log.actor();
+        this.id = log.local().id();
+        this.replicaContext = log.node();
+        this.local = log.local();
+        this.inFlight = log.inFlight();
+        this.proposer = log.proposer();
+        this.state = state;
         this.snapshot = snapshot;
         this.logReader = logReader;
     }
@@ -55,9 +50,9 @@ final class RaftEffects {
         proposedBytes = bytes;
     }
 
-    void perform(Effect effect, BinlogState state) {
+    void perform(Effect effect) {
         if (effect instanceof Effect.Apply apply) {
-            apply(apply, state);
+            apply(apply);
         } else if (effect instanceof Effect.Accepted accepted) {
             int writes = inFlight.accepted(accepted.index(), accepted.term());
             if (proposedBytes > 0) {
@@ -69,7 +64,7 @@ final class RaftEffects {
         } else if (effect instanceof Effect.Declined declined) {
             context.getLog().debug("Replica {} declined: {}", id, declined.message());
         } else if (effect instanceof Effect.ReadLog read) {
-            logReader.accept(read, state);
+            logReader.accept(read);
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
             local.progress().awaitSnapshot();
             snapshot.fetch(fetchFrom.from());
@@ -95,7 +90,7 @@ final class RaftEffects {
         }
     }
 
-    private void apply(Effect.Apply apply, BinlogState state) {
+    private void apply(Effect.Apply apply) {
         // Send this round's messages first, so that a secondary's acknowledgement does not wait for the store.
         Round.beforeSlowStep();
         var owned = local.slots();
@@ -106,7 +101,7 @@ final class RaftEffects {
             local.cachedEntries.add(entry);
             long beginNanos = System.nanoTime();
             local.resources().stalls().watch(() -> {
-                applyToStore(entry, state);
+                applyToStore(entry);
                 return null;
             });
             local.load().worked(System.nanoTime() - beginNanos);
@@ -129,7 +124,7 @@ final class RaftEffects {
      * Applies an entry. Every term starts with an entry without data, so the store's apply state always has the
      * membership.
      */
-    private void applyToStore(Entry entry, BinlogState state) {
+    private void applyToStore(Entry entry) {
         long index = entry.index().value();
         long term = entry.term().value();
 

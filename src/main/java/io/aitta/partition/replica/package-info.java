@@ -1,7 +1,7 @@
 /**
  * The replicas of this node: the actors that connect the Raft core with the journal, the store and the network. Start
  * at {@link io.aitta.partition.replica.Replica}, whose {@code WaitingRequests} batches and forwards requests. Then read
- * {@code ReplicaLog}, which persists the writes, and {@code RaftEffects}, which applies them.
+ * {@code RunningLog} and {@code RaftDriver}, which append the writes, and {@code RaftEffects}, which applies them.
  * {@link io.aitta.partition.replica.host.ReplicaHost} starts and removes replicas.
  *
  * <p>This package has the actors of one replica, and what other threads see of them: {@code LocalReplicas} finds a

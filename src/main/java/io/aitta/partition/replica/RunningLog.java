@@ -1,0 +1,290 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.Invariant;
+import io.aitta.common.PartitionId;
+import io.aitta.common.round.Round;
+import io.aitta.partition.replica.ReplicaLog.CheckLocks;
+import io.aitta.partition.replica.ReplicaLog.Command;
+import io.aitta.partition.replica.ReplicaLog.ConnectionLost;
+import io.aitta.partition.replica.ReplicaLog.Decide;
+import io.aitta.partition.replica.ReplicaLog.Fetched;
+import io.aitta.partition.replica.ReplicaLog.Inspect;
+import io.aitta.partition.replica.ReplicaLog.KeepHistory;
+import io.aitta.partition.replica.ReplicaLog.Perform;
+import io.aitta.partition.replica.ReplicaLog.Propose;
+import io.aitta.partition.replica.ReplicaLog.Reachability;
+import io.aitta.partition.replica.ReplicaLog.ReadFailed;
+import io.aitta.partition.replica.ReplicaLog.ReceiveEntries;
+import io.aitta.partition.replica.ReplicaLog.ReportEnd;
+import io.aitta.partition.replica.ReplicaLog.Resume;
+import io.aitta.partition.replica.ReplicaLog.SplitIfDue;
+import io.aitta.partition.replica.ReplicaLog.WakeUp;
+import io.aitta.raft.Effect;
+import io.aitta.raft.Effect.Reason;
+import io.aitta.raft.Input;
+import io.aitta.raft.LogIndex;
+import io.aitta.raft.RaftNode;
+import io.aitta.raft.Status;
+import io.aitta.raft.Term;
+import io.aitta.storage.journal.BinlogState;
+import io.aitta.storage.journal.History;
+import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.reconciler.ReplicaCommand;
+import java.util.List;
+import java.util.Optional;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+
+/**
+ * Turns the commands of a {@link ReplicaLog} that has started into inputs of {@link RaftNode}: batches of writes, admin
+ * commands and checkpoints. Used only by that actor.
+ */
+final class RunningLog {
+    private final ActorContext<Command> context;
+    private final PartitionId id;
+    private final ReplicaContext replicaContext;
+    private final LocalReplica local;
+    private final InFlightWrites inFlight;
+    private final Proposer proposer;
+    private final BinlogState state;
+    private final RaftNode raft;
+    private final RaftDriver driver;
+
+    RunningLog(LogContext log, BinlogState state, RaftNode raft, RaftDriver driver) {
+        this.context = log.actor();
+        this.id = log.local().id();
+        this.replicaContext = log.node();
+        this.local = log.local();
+        this.inFlight = log.inFlight();
+        this.proposer = log.proposer();
+        this.state = state;
+        this.raft = raft;
+        this.driver = driver;
+    }
+
+    RaftDriver driver() {
+        return driver;
+    }
+
+    /** @param input tells {@link RaftNode} whether to bootstrap or join its group */
+    LogStep enterGroup(Input input) {
+        replicaContext.splits().parentOf(id).ifPresent(from -> prepareElection(from.id()));
+        return driver.decide(input);
+    }
+
+    /**
+     * Prepares the first election of a partition that was split off from {@code from}. A child replica that has missed
+     * the split starts with an empty log. It may vote, but must never be elected without data, so Raft is told that the
+     * group has committed an entry.
+     */
+    private void prepareElection(PartitionId from) {
+        driver.inform(new Input.Committed(LogIndex.ZERO.next(), Term.ZERO));
+        if (LocalSplits.isNewChild(local.store().applyState())) {
+            var beside = replicaContext.replicas().get(from);
+            driver.inform(new Input.Forked(beside != null && beside.isPrimary()));
+        }
+    }
+
+    LogStep run(Command command) {
+        if (command instanceof Propose propose) {
+            return propose(propose);
+        }
+        if (command instanceof Resume resume) {
+            resume.action().run();
+            return LogStep.DONE;
+        }
+        if (command instanceof WakeUp wakeUp) {
+            return driver.onWakeUp(wakeUp.dueNanos());
+        }
+        if (command instanceof ConnectionLost lost) {
+            proposer.forgetWaitersOf(lost.node());
+            return LogStep.DONE;
+        }
+        if (command instanceof CheckLocks) {
+            driver.checkLocks();
+            return LogStep.DONE;
+        }
+        if (command instanceof SplitIfDue) {
+            return driver.splitIfDue();
+        }
+        if (command instanceof Fetched fetched) {
+            return driver.onFetched(fetched);
+        }
+        if (command instanceof KeepHistory keep) {
+            return driver.keepHistory(keep);
+        }
+        if (command instanceof Decide decide && decide.input() instanceof Input.StoreFlushed flushed) {
+            proposer.evictIdleSessions();
+            return checkpoint(flushed);
+        }
+        if (command instanceof Inspect inspect) {
+            inspect.response().complete(report());
+            return LogStep.DONE;
+        }
+        if (command instanceof ReportEnd report) {
+            report.response()
+                    .complete(RunningReplicas.endsOf(
+                            id, local.store().applyState(), state.durable().log()));
+            return LogStep.DONE;
+        }
+        if (command instanceof Perform perform) {
+            return perform(perform);
+        }
+        if (command instanceof Reachability) {
+            var ready = raft.decide(inputOf(command), local.nowNanos());
+            return driver.carryOut(ready, this::publishLaggingPeers);
+        }
+        return driver.decide(inputOf(command));
+    }
+
+    private Input inputOf(Command command) {
+        if (command instanceof Decide decide) {
+            return decide.input();
+        }
+        if (command instanceof ReceiveEntries received) {
+            return received.messages().take();
+        }
+        if (command instanceof Reachability change) {
+            proposer.forgetWaitersOf(change.node());
+            // Read the current health, because it may have changed again since the message was sent.
+            return replicaContext.health().isConnected(change.node(), id)
+                    ? new Input.PeerReachable(change.node())
+                    : new Input.PeerUnreachable(change.node());
+        }
+        if (command instanceof ReadFailed failed) {
+            context.getLog().warn("Reading the binlog of {} from entry {} failed", id, failed.from(), failed.cause());
+            return new Input.LogRead(failed.peer(), List.of());
+        }
+        throw Invariant.broken("a running log gets the command %s", command);
+    }
+
+    /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
+    private LogStep propose(Propose batch) {
+        var writes = batch.writes();
+        var status = raft.status(local.nowNanos());
+        var declined = raft.checkProposal()
+                .or(() -> proposer.mayEvaluate(status)
+                        ? Optional.empty()
+                        : Optional.of(new Effect.Declined(Reason.WINDOW_FULL, "the log is not applied yet")))
+                .or(() -> proposer.prepareSessions()
+                        ? Optional.empty()
+                        : Optional.of(new Effect.Declined(Reason.WINDOW_FULL, "the sessions are loading")));
+        if (declined.isPresent()) {
+            proposer.onDeclined();
+            inFlight.decline(writes);
+            // Publish first, so that the parent sees the status that caused the batch to be declined.
+            driver.publish();
+            local.actor()
+                    .tell(new Replica.Returned(
+                            writes, declined.get().reason(), declined.get().message()));
+            return LogStep.DONE;
+        }
+        // Send this round's messages first, so that the responses to the previous entry do not wait for this
+        // evaluation.
+        Round.beforeSlowStep();
+        var proposal = proposer.propose(batch, status).orElse(null);
+        if (proposal == null) {
+            return LogStep.DONE;
+        }
+        inFlight.propose(proposal);
+        if (proposal.entry() == null) {
+            local.actor().tell(new Replica.Appended(List.of()));
+            return LogStep.DONE;
+        }
+        replicaContext.metrics().expired(proposal.expiredKeys());
+        local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
+        local.writeLimit().proposed(proposal.entry().length + History.ROW_OVERHEAD_BYTES, local.nowNanos());
+        return driver.appendBatch(proposal.entry());
+    }
+
+    private Optional<PartitionReport> report() {
+        var status = raft.status(local.nowNanos());
+        return raft.group()
+                .map(group -> PartitionReport.of(
+                        id,
+                        replicaContext.self(),
+                        status,
+                        group,
+                        local.slowedFor().orElse(null)));
+    }
+
+    private LogStep perform(Perform perform) {
+        var adminCommand = perform.adminCommand();
+        var status = raft.status(local.nowNanos());
+        boolean isForSurvivor = adminCommand instanceof ReplicaCommand.Recover;
+        if (!isForSurvivor
+                && (status.role() != Status.Role.PRIMARY || !status.term().equals(adminCommand.term()))) {
+            perform.response()
+                    .complete(Optional.of(new Declined(
+                            adminCommand,
+                            replicaContext.self() + " is not primary in term " + adminCommand.term() + " but "
+                                    + status.role() + " in term " + status.term())));
+            return LogStep.DONE;
+        }
+        if (adminCommand instanceof ReplicaCommand.Transfer transfer
+                && replicaContext.health().isStopping(transfer.target())) {
+            // The orchestrator may have decided this before it heard of the stop.
+            perform.response().complete(Optional.of(new Declined(adminCommand, transfer.target() + " is stopping")));
+            return LogStep.DONE;
+        }
+        if (adminCommand instanceof ReplicaCommand.SlowDown slowDown) {
+            local.throttle.startOrExtend(slowDown.learner(), status, local.nowNanos());
+            perform.response().complete(Optional.empty());
+            return LogStep.DONE;
+        }
+        var ready = raft.decide(inputOf(adminCommand), local.nowNanos());
+        // Here a Declined effect refers to the admin command, not to a write batch, so handle it separately.
+        var declined = ready.effects().stream()
+                .filter(Effect.Declined.class::isInstance)
+                .map(Effect.Declined.class::cast)
+                .findFirst();
+        declined.ifPresent(ready.effects()::remove);
+        return driver.carryOut(ready, () -> perform.response()
+                .complete(declined.map(why -> new Declined(adminCommand, why.message()))));
+    }
+
+    private static Input inputOf(ReplicaCommand adminCommand) {
+        if (adminCommand instanceof ReplicaCommand.AddLearner add) {
+            return new Input.ChangeMembership(new Input.Change.AddLearner(add.learner()));
+        }
+        if (adminCommand instanceof ReplicaCommand.Promote promote) {
+            return new Input.ChangeMembership(new Input.Change.Promote(promote.learner()));
+        }
+        if (adminCommand instanceof ReplicaCommand.Remove remove) {
+            return new Input.ChangeMembership(new Input.Change.Remove(remove.member()));
+        }
+        if (adminCommand instanceof ReplicaCommand.Transfer transfer) {
+            return new Input.TransferPrimary(Optional.of(transfer.target()));
+        }
+        if (adminCommand instanceof ReplicaCommand.Recover recover) {
+            return new Input.Recover(recover.term());
+        }
+        throw new IllegalArgumentException("no input: " + adminCommand);
+    }
+
+    /** Takes a checkpoint, and trims the Raft log and the history as {@code BinlogRetention} has planned. */
+    private LogStep checkpoint(Input.StoreFlushed flushed) {
+        var durable = state.durable();
+        publishLaggingPeers();
+        var ready = raft.decide(flushed, local.nowNanos());
+        // The history must keep all entries of the Raft log. If Raft has taken no checkpoint, for example because the
+        // flush predates a snapshot, its log was not trimmed, so trim only up to the log's base.
+        var limit = ready.events().isEmpty()
+                ? LogIndex.min(flushed.trimTo(), durable.log().base())
+                : LogIndex.min(flushed.trimTo(), flushed.index());
+        var trimmed = state.history().trim(limit, local.nowMillis());
+        if (trimmed.isPresent() && ready.events().isEmpty()) {
+            return new LogStep.Persist(List.of(trimmed.get()), () -> {});
+        }
+        trimmed.ifPresent(ready.events()::add);
+        return driver.carryOut(ready);
+    }
+
+    private void publishLaggingPeers() {
+        var checkpoint = state.durable().checkpoint();
+        var needed = raft.neededAfter();
+        needed.entrySet()
+                .removeIf(peer -> !checkpoint.isAfter(peer.getValue())
+                        && replicaContext.health().isConnected(peer.getKey(), id));
+        local.publishLaggingPeers(needed);
+    }
+}

@@ -273,7 +273,7 @@ public final class ContinuousBackup implements AutoCloseable {
         boolean hasMore = shipper.ship();
         // If another process has written the log's first batch meanwhile, the shipper does not know the end of the log
         // yet, which the other tasks need.
-        while (!shipper.hasProgress()) {
+        while (!shipper.log().hasProgress()) {
             hasMore = shipper.ship();
         }
         return hasMore;
@@ -281,12 +281,12 @@ public final class ContinuousBackup implements AutoCloseable {
 
     /** Whether this process writes the log, rather than standing by for another one. */
     boolean isWriting() {
-        return shipper.isWriting();
+        return shipper.log().isWriting();
     }
 
     /** Merges the groups of the log that are complete. */
     boolean merge() throws IOException {
-        Header newest = shipper.progress().newest();
+        Header newest = shipper.log().progress().newest();
         if (isWriting() && mergedBefore != newest.group()) {
             log.merge(newest, (corrupt, gap) -> {
                 if (shipper.offer(gap)) {
@@ -304,7 +304,7 @@ public final class ContinuousBackup implements AutoCloseable {
             catalogMillis = OptionalLong.empty();
             return false;
         }
-        Header newest = shipper.progress().newest();
+        Header newest = shipper.log().progress().newest();
         if (catalogMillis.isEmpty()
                 || newest.steadyMillis() - catalogMillis.getAsLong() >= MIN_FULL_INTERVAL.toMillis()) {
             var catalog = repository.catalog();
@@ -355,7 +355,7 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     private List<Gap> gaps() {
-        return shipper.progress().checkpoint().gaps();
+        return shipper.log().progress().checkpoint().gaps();
     }
 
     /** Whether a backup can be rolled forward to the end of the log. */
@@ -462,7 +462,7 @@ public final class ContinuousBackup implements AutoCloseable {
      */
     private void record() {
         Base last = base;
-        Header newest = shipper.progress().newest();
+        Header newest = shipper.log().progress().newest();
         long until = newest.completeUntil(options.scope());
         // The time is 0 if a table could not be read yet.
         if (options.scope().tablesOnly() || last == null || until == 0 && reachesEndOfLog(last)) {

@@ -143,8 +143,8 @@ public final class ScheduledBackup {
         if (!catchUp(shipper) || mergeFindsAGap(shipper) && !catchUp(shipper)) {
             return withoutLog("another process writes the log", isLocked);
         }
-        var gaps = shipper.progress().checkpoint().gaps();
-        var base = usableBase(catalog, gaps, shipper.firstBatch());
+        var gaps = shipper.log().progress().checkpoint().gaps();
+        var base = usableBase(catalog, gaps, shipper.log().firstBatch());
         boolean resumes = options.resume() && fullBackups.canResume(gaps, progress::warn);
         // This also reads the new batches back, which the restore of a full backup needs too.
         var increment = incrementTo(
@@ -157,7 +157,7 @@ public final class ScheduledBackup {
             return creator.create(
                     resumes,
                     isLocked,
-                    OptionalLong.of(shipper.progress().newest().readMillis()));
+                    OptionalLong.of(shipper.log().progress().newest().readMillis()));
         }
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
         repository.complete(increment);
@@ -181,15 +181,15 @@ public final class ScheduledBackup {
         long progressNanos = source.nanoTime();
         while (true) {
             creator.checkStopped();
-            long bytesBefore = shipper.bytesOfChanges();
+            long bytesBefore = shipper.log().bytesOfChanges();
             long behindBefore = shipper.entriesBehind();
             boolean hasMore = retrying(shipper::ship);
-            long shipped = shipper.bytesOfChanges() - bytesBefore;
+            long shipped = shipper.log().bytesOfChanges() - bytesBefore;
             // The changes are written now, and read back later.
             progress.willVerify(2 * shipped);
             progress.verified(shipped);
-            if (shipper.isStandingBy() || shipper.hasCaughtUp()) {
-                return !shipper.isStandingBy();
+            if (shipper.log().isStandingBy() || shipper.hasCaughtUp()) {
+                return !shipper.log().isStandingBy();
             }
             if (shipper.entriesBehind() != behindBefore) {
                 progressNanos = source.nanoTime();
@@ -231,7 +231,7 @@ public final class ScheduledBackup {
     /** Merges the batches of earlier runs. Returns whether one is corrupt, which the next batch must record. */
     private boolean mergeFindsAGap(ChangeShipper shipper) throws IOException {
         var found = new AtomicBoolean();
-        log.merge(shipper.progress().newest(), (corrupt, gap) -> {
+        log.merge(shipper.log().progress().newest(), (corrupt, gap) -> {
             if (shipper.offer(gap)) {
                 progress.warn(corrupt.getMessage() + "; later times need a later full backup");
                 found.set(true);
@@ -294,14 +294,15 @@ public final class ScheduledBackup {
 
     /** Reads the batches of this run back, and describes them. */
     private Increment incrementTo(ChangeShipper shipper, int number, long started, int base) throws IOException {
-        long firstBatch = shipper.firstBatch();
-        long last = shipper.progress().newest().sequence();
+        long firstBatch = shipper.log().firstBatch();
+        long last = shipper.log().progress().newest().sequence();
         var events = new HashMap<String, Long>();
         long bytes = 0;
         try (var reader = log.read(log.list(), firstBatch)) {
             for (long sequence = firstBatch; sequence <= last; sequence++) {
                 var batch = reader.next();
-                if (batch == null || sequence == last && batch.id() != shipper.newestId()) {
+                if (batch == null
+                        || sequence == last && batch.id() != shipper.log().newestId()) {
                     throw new Corrupt("batch " + sequence + " in '" + repository.location() + "' was deleted or"
                             + " replaced by another process; start the backup again");
                 }
@@ -313,9 +314,11 @@ public final class ScheduledBackup {
             }
         }
         var tables = new ArrayList<Increment.Table>();
-        shipper.partitions()
+        shipper.log()
+                .partitions()
                 .forEach((name, partitions) ->
                         tables.add(new Increment.Table(name, partitions, events.getOrDefault(name, 0L))));
-        return new Increment(number, started, options.scope(), base, last, shipper.newestId(), bytes, tables);
+        return new Increment(
+                number, started, options.scope(), base, last, shipper.log().newestId(), bytes, tables);
     }
 }

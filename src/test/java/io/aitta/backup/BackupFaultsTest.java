@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.aitta.backup.restore.RestoreDrill;
+import io.aitta.common.Invariant;
+import io.aitta.transfer.BinlogCursor;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -16,11 +18,14 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -88,6 +93,59 @@ class BackupFaultsTest {
     private void putBack(SimulatedNode snapshot) {
         world.node = snapshot;
         world.node.restart();
+    }
+
+    @Test
+    @Timeout(60)
+    void aBrokenInvariantEndsTheBackupBeforeItsBatchIsStored() throws IOException {
+        follow();
+        var written = new AtomicReference<Map<String, Map<String, String>>>();
+        // Only after the first round, because no failure of that round is retried.
+        world.step = () -> {
+            if (Thread.currentThread().getName().equals("aitta-backup-follow")) {
+                synchronized (world.node) {
+                    if (written.get() == null) {
+                        written.set(write("new", 3));
+                    }
+                }
+            }
+        };
+        world.records = record -> {
+            var repeated = record.toBuilder();
+            if (record.hasEvents()) {
+                repeated.getEventsBuilder().addAllEvents(record.getEvents().getEventsList());
+            }
+            return repeated.build();
+        };
+        var before = world.node.content();
+
+        assertThatThrownBy(backup::run).isInstanceOf(Invariant.Broken.class);
+
+        assertThat(restored("")).isEqualTo(before);
+        world.records = record -> record;
+        follow();
+        assertThat(restored("")).isEqualTo(written.get());
+    }
+
+    @Test
+    void aBatchThatDoesNotContinueTheLogIsNotStored() throws IOException {
+        follow();
+        var log = new LogWriter(world.repository, warning -> {});
+        log.becomeWriter();
+        var known = log.chain().tables().get("a");
+        var ahead = Map.of(0, new BinlogCursor.Position(known.positions().get(0).index() + 1, 1));
+        var time = RoundTime.read(world);
+        var files = Set.copyOf(world.storage.files.keySet());
+
+        for (long attachedIn : List.of(known.attachedIn(), log.nextSequence())) {
+            var tables = new TreeMap<>(Map.of("a", new LogBatch.LoggedTable(known.definition(), attachedIn, ahead)));
+            var round = new ShippingRound.Result(tables, Optional.empty(), List.of(), Map.of(), Backlog.UNKNOWN, false);
+            var batch = new NextBatch(log, Manifest.Scope.CLUSTER, world.tuning, time, world.topology())
+                    .build(round, List.of(), null, time.after());
+
+            assertThatThrownBy(() -> log.append(batch, time)).isInstanceOf(Invariant.Broken.class);
+        }
+        assertThat(world.storage.files.keySet()).isEqualTo(files);
     }
 
     @ParameterizedTest
@@ -326,14 +384,14 @@ class BackupFaultsTest {
         var first = backup;
         var second = world.start();
         world.ship(second);
-        for (int i = 0; i < 2 * ChangeShipper.QUIET_ROUNDS; i++) {
+        for (int i = 0; i < 2 * LogWriter.QUIET_ROUNDS; i++) {
             write("key", 1);
             world.ship(first);
             world.ship(second);
             assertThat(first.isWriting()).isFalse();
         }
         var now = write("last", 1);
-        for (int i = 0; i <= ChangeShipper.QUIET_ROUNDS; i++) {
+        for (int i = 0; i <= LogWriter.QUIET_ROUNDS; i++) {
             world.ship(first);
         }
         assertThat(restored("")).isEqualTo(now);

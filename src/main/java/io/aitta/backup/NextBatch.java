@@ -1,0 +1,148 @@
+package io.aitta.backup;
+
+import io.aitta.backup.ContinuousBackup.Tuning;
+import io.aitta.backup.LogBatch.Checkpoint;
+import io.aitta.backup.LogBatch.ClockStep;
+import io.aitta.backup.LogBatch.Gap;
+import io.aitta.backup.LogBatch.Header;
+import io.aitta.backup.LogBatch.LoggedTable;
+import io.aitta.backup.Manifest.Scope;
+import io.aitta.backup.PartitionPoller.Changes;
+import io.aitta.proto.v1.Topology;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Labels the changes of a round with their time and their place in the log, and decides when a group begins. The cluster's
+ * clock is compared with the monotonic one, and each jump is recorded as a {@link ClockStep}. Valid until the log changes.
+ */
+final class NextBatch {
+    /** The maximum number of gaps in a checkpoint. Beyond it, the two oldest gaps are combined into one. */
+    private static final int MAX_GAPS = 100;
+
+    private final LogWriter log;
+    private final LogChain chain;
+    private final Scope scope;
+    private final Tuning tuning;
+    private final RoundTime time;
+    private final Topology topology;
+    private final Optional<ClockStep> step;
+    private final long steadyMillis;
+
+    NextBatch(LogWriter log, Scope scope, Tuning tuning, RoundTime time, Topology topology) {
+        this.log = log;
+        this.chain = log.chain();
+        this.scope = scope;
+        this.tuning = tuning;
+        this.time = time;
+        this.topology = topology;
+        long now = time.cluster();
+        // If another process has written the newest batch, only a jump backward can be seen.
+        var earlier = log.timeOfNewest();
+        this.step = chain.newest()
+                .filter(last -> earlier.map(time::hasJumpedSince)
+                        .orElse(now < last.readMillis() - ClockPeriod.TOLERANCE_MILLIS))
+                .map(last -> new ClockStep(log.nextSequence(), last.readMillis(), last.behind(), now));
+        this.steadyMillis = chain.newest().map(Header::steadyMillis).orElse(now)
+                + time.after()
+                - earlier.orElse(time).after();
+    }
+
+    long readMillis() {
+        return time.cluster();
+    }
+
+    Topology topology() {
+        return topology;
+    }
+
+    /** The jump of the clock since the newest batch, if there was one. */
+    Optional<ClockStep> step() {
+        return step;
+    }
+
+    /** When the current {@link ClockPeriod} began. */
+    long periodMillis() {
+        var steps = steps();
+        return steps.isEmpty() ? 0 : steps.get(steps.size() - 1).toMillis();
+    }
+
+    /**
+     * Whether to write a batch in this round. A batch with changes is always followed by another one, even an empty
+     * one, because its changes may be newer than its {@code readMillis}, and cannot be restored by time until a
+     * later batch covers them.
+     */
+    boolean isWorthStoring(ShippingRound.Result round) {
+        Header last = chain.newest().orElseThrow();
+        return step.isPresent()
+                || !round.changes().isEmpty()
+                || !round.followed().equals(chain.tables())
+                || !last.streams().isEmpty()
+                || !last.behind().equals(round.behind())
+                // The first batch of a process starts the steady clock again.
+                || log.timeOfNewest().isEmpty()
+                || steadyMillis - last.steadyMillis() >= tuning.idleInterval().toMillis();
+    }
+
+    /** @param monotonicMillis the time at which the round's reads had ended */
+    LogBatch build(ShippingRound.Result round, List<Gap> gaps, @Nullable ClusterData offered, long monotonicMillis)
+            throws IOException {
+        var group = chain.ofGroup()
+                .filter(first -> gaps.isEmpty()
+                        && step.isEmpty()
+                        // Each process begins a group, because the steady clock stands still between scheduled
+                        // runs.
+                        && log.timeOfNewest().isPresent()
+                        && steadyMillis - first.steadyMillis()
+                                < tuning.groupAge().toMillis()
+                        && chain.bytes() - first.bytesBefore() < tuning.groupBytes());
+        var header = new Header(
+                log.nextSequence(),
+                log.isBroken() ? LogBatch.NO_BATCH : chain.newestId(),
+                group.map(Header::sequence).orElse(log.nextSequence()),
+                group.map(Header::readMillis).orElse(time.cluster()),
+                time.cluster(),
+                time.cluster() + monotonicMillis - time.before() + 1,
+                steadyMillis,
+                round.behind(),
+                topology.getEpoch(),
+                chain.bytes(),
+                group.isEmpty() ? Optional.of(nextCheckpoint(gaps)) : Optional.empty(),
+                group.isEmpty() || !round.followed().equals(chain.tables())
+                        ? Optional.of(round.followed().values().stream()
+                                .map(table -> new LoggedTable(
+                                        table.definition(), table.attachedIn(), new TreeMap<>(table.positions())))
+                                .toList())
+                        : Optional.empty(),
+                Optional.ofNullable(offered),
+                round.changes().stream().map(Changes::stream).toList());
+        var body = ByteBuffer.allocate(
+                round.changes().stream().mapToInt(read -> read.frames().length).sum());
+        round.changes().forEach(read -> body.put(read.frames()));
+        return LogBatch.of(header, body.array());
+    }
+
+    private Checkpoint nextCheckpoint(List<Gap> newGaps) {
+        var gaps = new ArrayList<>(log.checkpoint().map(Checkpoint::gaps).orElse(List.of()));
+        gaps.addAll(newGaps);
+        while (gaps.size() > MAX_GAPS) {
+            Gap one = gaps.remove(0);
+            Gap other = gaps.get(0);
+            Gap first = one.lastBatch() <= other.lastBatch() ? one : other;
+            Gap last = one.nextBatch() > other.nextBatch() ? one : other;
+            gaps.set(0, new Gap(first.lastBatch(), first.fromMillis(), last.nextBatch(), last.toMillis(), List.of()));
+        }
+        return new Checkpoint(topology.getClusterId(), scope, gaps, steps());
+    }
+
+    private List<ClockStep> steps() {
+        var steps = new ArrayList<>(log.checkpoint().map(Checkpoint::steps).orElse(List.of()));
+        step.ifPresent(steps::add);
+        return steps.subList(Math.max(0, steps.size() - ClockPeriod.MAX_STEPS), steps.size());
+    }
+}

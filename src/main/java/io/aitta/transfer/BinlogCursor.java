@@ -113,15 +113,29 @@ public record BinlogCursor(String table, long tableEpoch, int partition, Positio
                 "the changes begin after index %d, but the cursor is at %d",
                 begin.getAfterIndex(),
                 position.index());
+        // A change outside the two positions would be stored twice: with this read, and with the previous or the next
+        // one.
+        long reached = position.index();
         BackupRecord record = records.get();
         for (; !record.hasEnd(); record = records.get()) {
+            for (var change : record.getEvents().getEventsList()) {
+                long index = change.getIndex();
+                Invariant.check(
+                        index > position.index() && index >= reached,
+                        "a change of entry %d follows entry %d",
+                        index,
+                        reached);
+                reached = index;
+            }
             if (record.getEvents().getEventsCount() > 0) {
                 sink.accept(record.getEvents());
             }
         }
         BackupEnd end = record.getEnd();
+        var next = Position.of(end);
+        Invariant.check(next.index() >= reached, "the changes end at index %d, before %d", next.index(), reached);
         return new Advanced(
-                Position.of(end),
+                next,
                 new TreeMap<>(end.getSplitsMap()),
                 end.getPosition().getIndex(),
                 end.getNewestTurn(),

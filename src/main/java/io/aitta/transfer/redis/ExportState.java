@@ -1,7 +1,6 @@
 package io.aitta.transfer.redis;
 
-import static java.util.Objects.requireNonNull;
-
+import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.transfer.BinlogCursor;
@@ -19,8 +18,9 @@ import org.jspecify.annotations.Nullable;
  *     makes the state differ after each batch, so that Redis rejects a late request from an earlier connection, and
  *     any batch whose predecessor it has lost
  * @param follows whether the export also applies the changes that follow the initial copy
- * @param nextSlot the first slot that has not been copied yet; all slots before it have been
- * @param positions for each partition that has been copied, the last log entry that Redis has
+ * @param nextSlot the first slot that has not been copied yet. Invariant: each slot before it was copied once
+ * @param positions for each partition that has been copied, the last log entry that Redis has. Invariant: a
+ *     position only advances
  * @param rows the number of keys and changes that were written
  * @param intactOn the {@linkplain RedisDatabase#checkServer server's stamp} at a time when Redis lacked nothing: at
  *     the start, or before a comparison whose differences were all repaired. Null in a state of release 0.2.0
@@ -40,7 +40,10 @@ record ExportState(
     }
 
     BinlogCursor cursorOf(int partition) {
-        var position = requireNonNull(positions.get(partition), "the partition has not been copied");
+        var position = positions.get(partition);
+        if (position == null) {
+            throw Invariant.broken("partition %d is followed before it is copied", partition);
+        }
         return new BinlogCursor(table, tableEpoch, partition, position);
     }
 
@@ -53,8 +56,15 @@ record ExportState(
     }
 
     /** Returns the state after the copy of the next partition, whose first slot is {@code nextSlot}. */
-    ExportState afterCopy(int partition, BackupEnd end, long keys) {
-        return after(partition, Position.of(end), Map.of(), end.getLastSlot() + 1, keys);
+    ExportState afterCopy(int partition, BackupEnd end) {
+        Invariant.check(
+                end.getFirstSlot() == nextSlot, "a copy begins at slot %d instead of %d", end.getFirstSlot(), nextSlot);
+        return after(partition, Position.of(end), Map.of(), end.getLastSlot() + 1);
+    }
+
+    ExportState plusRows(long more) {
+        return new ExportState(
+                clusterId, table, tableEpoch, session, follows, nextSlot, positions, rows + more, intactOn);
     }
 
     /**
@@ -62,13 +72,17 @@ record ExportState(
      * the split's log entry on.
      */
     ExportState afterChanges(int partition, BinlogCursor.Advanced read, long changes) {
-        return after(partition, read.end(), read.splits(), nextSlot, changes);
+        long from = cursorOf(partition).position().index();
+        long to = read.end().index();
+        // Commands such as RPUSH must not be applied twice.
+        Invariant.check(changes == 0 ? to >= from : to > from, "the changes up to entry %d follow entry %d", to, from);
+        return after(partition, read.end(), read.splits(), nextSlot).plusRows(changes);
     }
 
-    private ExportState after(int partition, Position end, Map<Integer, Long> splits, int slot, long moreRows) {
+    private ExportState after(int partition, Position end, Map<Integer, Long> splits, int slot) {
         var next = new TreeMap<>(positions);
         next.put(partition, end);
         splits.forEach((child, splitIndex) -> next.putIfAbsent(child, end.ofChild(splitIndex)));
-        return new ExportState(clusterId, table, tableEpoch, session, follows, slot, next, rows + moreRows, intactOn);
+        return new ExportState(clusterId, table, tableEpoch, session, follows, slot, next, rows, intactOn);
     }
 }

@@ -8,6 +8,8 @@ import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.client.KeyRange;
+import io.aitta.client.transport.GrpcProxy;
+import io.aitta.proto.v1.BackupRecord;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -69,6 +71,28 @@ class RedisExportTest extends SingleNodeFixture {
             assertThat(shell.runLine(command).err()).contains("is not empty");
             assertThat(shell.runLine(command + " --finish").err()).contains("has no export to finish");
         }
+    }
+
+    @Test
+    void aBrokenInvariantEndsTheExportBeforeRedisGetsWrongData() {
+        write("RPUSH list " + numbers(1_000));
+        followUntilCopied();
+        write("RPUSH list a", "RPUSH list b");
+
+        try (var faulty = new GrpcProxy(aitta.endpoint())) {
+            faulty.edit(
+                    BackupRecord.class,
+                    record -> record.hasEvents()
+                            ? record.toBuilder().mergeFrom(record).build()
+                            : record);
+            assertThat(new Shell(faulty.endpoints()).runLine(export("--finish")).err())
+                    .contains("internal error", "invariant broken")
+                    .doesNotContain("trying again");
+        }
+
+        assertThat(valkey.call("LLEN", "list")).isEqualTo(1_000L);
+        finish();
+        assertEqual();
     }
 
     @Test

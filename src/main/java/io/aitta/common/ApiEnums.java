@@ -1,6 +1,8 @@
 package io.aitta.common;
 
 import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 
 /**
@@ -9,6 +11,9 @@ import java.util.regex.Pattern;
  */
 public final class ApiEnums {
     private static final Pattern BETWEEN_WORDS = Pattern.compile("(?<=[a-z])(?=[A-Z])");
+
+    /** By the enum's name. Encoding a topology converts several constants for each node and each move. */
+    private static final Map<String, String> PREFIXES = new ConcurrentHashMap<>();
 
     private ApiEnums() {}
 
@@ -28,6 +33,7 @@ public final class ApiEnums {
     }
 
     private static String prefixOf(String type) {
-        return BETWEEN_WORDS.matcher(type).replaceAll("_").toUpperCase(Locale.ROOT) + "_";
+        return PREFIXES.computeIfAbsent(
+                type, name -> BETWEEN_WORDS.matcher(name).replaceAll("_").toUpperCase(Locale.ROOT) + "_");
     }
 }

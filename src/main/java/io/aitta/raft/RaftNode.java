@@ -468,7 +468,7 @@ public final class RaftNode {
         return role;
     }
 
-    boolean isPrimary() {
+    public boolean isPrimary() {
         return primary != null;
     }
 
@@ -480,7 +480,7 @@ public final class RaftNode {
         return knownPrimary.equals(Optional.of(node));
     }
 
-    boolean isPrimaryReachable() {
+    public boolean isPrimaryReachable() {
         return knownPrimary.isPresent() && !isPrimarySuspected;
     }
 

@@ -2,9 +2,11 @@ package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.RowBatch;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
@@ -20,10 +22,22 @@ public final class OwnEntries {
                 .isSameAs(own);
         var decoded = DecodedEntry.decode(entry);
         assertThat(own.effects()).isEqualTo(decoded.effects());
-        assertThat(contentOf(own.changedRows().rows()))
-                .isEqualTo(contentOf(decoded.changedRows().rows()));
-        assertThat(contentOf(own.changedRows().deletedRanges()))
-                .isEqualTo(contentOf(decoded.changedRows().deletedRanges()));
+        checkEqual(own.changedRows().rows(), decoded.changedRows().rows());
+        checkEqual(own.changedRows().deletedRanges(), decoded.changedRows().deletedRanges());
+    }
+
+    /** Every entry of every simulator passes here, so the rows are copied only to describe a difference. */
+    private static void checkEqual(Map<byte[], byte[]> own, Map<byte[], byte[]> decoded) {
+        var others = decoded.entrySet().iterator();
+        if (own.size() != decoded.size() || !Iterables.all(own.entrySet(), row -> isSame(row, others.next()))) {
+            throw new AssertionError("the primary has " + contentOf(own) + ", but its entry has " + contentOf(decoded));
+        }
+    }
+
+    private static boolean isSame(Map.Entry<byte[], byte[]> a, Map.Entry<byte[], byte[]> b) {
+        return Arrays.equals(a.getKey(), b.getKey())
+                && Arrays.equals(a.getValue(), b.getValue())
+                && (a.getValue() == RowBatch.TOMBSTONE) == (b.getValue() == RowBatch.TOMBSTONE);
     }
 
     private static List<List<Object>> contentOf(Map<byte[], byte[]> rows) {

@@ -54,10 +54,18 @@ class SizeDifferentialTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"1, 1", "10000, 8", "100000, 1"})
+    @CsvSource({"1, 1", "10000, 8", "20000, 1"})
     @Tag("slow")
-    void theSmallestAndTheLargestRequestsGiveTheSameResults(int size, int localPartitions) {
+    void tinyAndLargeRequestsGiveTheSameResults(int size, int localPartitions) {
         compare(size, localPartitions, new Random(size));
+    }
+
+    /** Takes minutes, mostly in the real evaluator. */
+    @Test
+    @Tag("slow")
+    @Tag("nightly")
+    void theLargestRequestsGiveTheSameResults() {
+        compare(100_000, 1, new Random(100_000));
     }
 
     private static void compare(int size, int localPartitions, Random random) {

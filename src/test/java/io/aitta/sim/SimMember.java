@@ -65,7 +65,7 @@ final class SimMember {
     }
 
     boolean isPrimary() {
-        return isRunning && core.status(world.now()).role() == Status.Role.PRIMARY;
+        return isRunning && core.isPrimary();
     }
 
     Status status() {

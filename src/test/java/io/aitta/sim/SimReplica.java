@@ -130,7 +130,7 @@ final class SimReplica {
     }
 
     boolean isPrimary() {
-        return life != Life.DOWN && life != Life.GONE && status().role() == Status.Role.PRIMARY;
+        return life != Life.DOWN && life != Life.GONE && core.isPrimary();
     }
 
     void start() {

@@ -31,7 +31,20 @@ class CatchUpSimulationTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(Bug planted) {
-        Seeds.find(planted, 1, 1_000, seed -> run(seed, planted));
+        Seeds.find(planted, seedThatFinds(planted), 1_000, seed -> run(seed, planted));
+    }
+
+    private static long seedThatFinds(Bug planted) {
+        return switch (planted) {
+            case LIMIT_IS_NOT_LIFTED -> 2;
+            case ENTRIES_ARE_NOT_PINNED -> 4;
+            case NO_EXPLANATION -> 5;
+            case WRITES_ARE_NOT_SLOWED -> 9;
+            case ADVICE_IS_TOO_WEAK -> 10;
+            case SLOW_LEARNER_IS_AWAITED -> 32;
+            case LIMIT_ENDS_WITH_THE_TRANSFER -> 35;
+            default -> 1;
+        };
     }
 
     /** The receiver's entries are gone, so it needs none of the retained ones. That once counted as having caught up. */

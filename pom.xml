@@ -258,25 +258,8 @@
       </exclusions>
     </dependency>
     <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>${lettuce.version}</version><scope>test</scope></dependency>
-    <!-- etcd's gRPC stubs, for deploy/compare. The rest of jetcd needs Vert.x, and an older Netty than Lettuce does. -->
-    <dependency>
-      <groupId>io.etcd</groupId><artifactId>jetcd-grpc</artifactId><version>${jetcd.version}</version><scope>test</scope>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
-    <!-- For deploy/serial-cost, which runs this annotation processor itself. -->
-    <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-generator-annprocess</artifactId><version>${jmh.version}</version><scope>test</scope></dependency>
     <!-- For the tests of deploy/. -->
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId><scope>test</scope></dependency>
-    <dependency>
-      <!-- For the binding of the standard benchmark; what it brings along is older than ours. -->
-      <groupId>site.ycsb</groupId>
-      <artifactId>core</artifactId>
-      <version>${ycsb.version}</version>
-      <scope>test</scope>
-      <exclusions>
-        <exclusion><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId></exclusion>
-      </exclusions>
-    </dependency>
   </dependencies>
 
   <build>
@@ -687,6 +670,58 @@
         <aitta.its>packaging</aitta.its>
         <aitta.dist.phase>package</aitta.dist.phase>
       </properties>
+    </profile>
+    <profile>
+      <!-- mvn test -Pbench: compiles the benchmarks in src/bench, and runs their tests and no others. -->
+      <id>bench</id>
+      <properties><aitta.tests>any() | none()</aitta.tests></properties>
+      <dependencies>
+        <!-- etcd's gRPC stubs, for deploy/compare. The rest of jetcd needs Vert.x, and an older Netty than Lettuce does. -->
+        <dependency>
+          <groupId>io.etcd</groupId><artifactId>jetcd-grpc</artifactId><version>${jetcd.version}</version><scope>test</scope>
+          <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+        </dependency>
+        <!-- For deploy/serial-cost, which runs this annotation processor itself. -->
+        <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-generator-annprocess</artifactId><version>${jmh.version}</version><scope>test</scope></dependency>
+        <dependency>
+          <!-- For the binding of the standard benchmark; what it brings along is older than ours. -->
+          <groupId>site.ycsb</groupId>
+          <artifactId>core</artifactId>
+          <version>${ycsb.version}</version>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId></exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- Not into test-classes, where a build without this profile would find classes without their libraries. -->
+                <id>bench</id>
+                <goals><goal>testCompile</goal></goals>
+                <configuration>
+                  <compileSourceRoots><root>${project.basedir}/src/bench/java</root></compileSourceRoots>
+                  <outputDirectory>${project.build.directory}/bench-classes</outputDirectory>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <testClassesDirectory>${project.build.directory}/bench-classes</testClassesDirectory>
+              <additionalClasspathElements><element>${project.build.testOutputDirectory}</element></additionalClasspathElements>
+              <forkCount>1</forkCount>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <!-- mvn compile -Plint: Error Prone and NullAway check src/main. -->

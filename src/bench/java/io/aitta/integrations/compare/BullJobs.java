@@ -20,7 +20,7 @@ record BullJobs(int port) {
     /** Where {@code deploy/compare} has installed the packages of {@code examples/bullmq}. */
     private static final Path MODULES = Path.of(System.getProperty("compare.modules", "node_modules"));
 
-    private static final Path PROGRAM = Compare.HOME.resolve("src/test/resources/compare/bullmq-jobs.cjs");
+    private static final Path PROGRAM = Compare.HOME.resolve("src/bench/resources/bullmq-jobs.cjs");
 
     /** Before each run, the program warms up its own code for this fraction of the duration. */
     private static final int RAMP_DIVISOR = 4;

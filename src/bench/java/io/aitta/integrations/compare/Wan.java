@@ -33,7 +33,7 @@ final class Wan implements AutoCloseable {
     Wan(int sites, Link link) throws IOException {
         relay = new ProcessBuilder(
                         "python3",
-                        Compare.HOME.resolve("src/test/resources/wan.py").toString(),
+                        Compare.HOME.resolve("src/bench/resources/wan.py").toString(),
                         "--first=" + firstSubnet,
                         "--sites=" + sites,
                         "--round-trip=" + link.roundTrip.toMillis(),

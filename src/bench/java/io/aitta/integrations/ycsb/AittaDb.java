@@ -30,9 +30,9 @@ import site.ycsb.Status;
  * <p>With a cluster at hand ({@code ./aitta quickstart}), load and then run workload A from the source tree:
  *
  * <pre>{@code
- * mvn -q test-compile dependency:build-classpath -DincludeScope=test -Dmdep.outputFile=target/ycsb.cp
+ * mvn -q -Pbench test-compile dependency:build-classpath -DincludeScope=test -Dmdep.outputFile=target/ycsb.cp
  * for phase in -load -t; do
- *     java -cp "target/test-classes:target/classes:$(cat target/ycsb.cp)" site.ycsb.Client $phase \
+ *     java -cp "target/bench-classes:target/test-classes:target/classes:$(cat target/ycsb.cp)" site.ycsb.Client $phase \
  *         -db io.aitta.integrations.ycsb.AittaDb -threads 16 \
  *         -p workload=site.ycsb.workloads.CoreWorkload -p recordcount=10000 -p operationcount=100000 \
  *         -p readproportion=0.5 -p updateproportion=0.5 -p requestdistribution=zipfian \

@@ -48,6 +48,8 @@
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
     <pekko.management.version>1.1.1</pekko.management.version>
     <grpc.version>1.85.1</grpc.version>
+    <netty.version>4.2.21.Final</netty.version>
+    <!-- The line of releases that gRPC and Pekko gRPC are built for. -->
     <protobuf.version>3.25.9</protobuf.version>
     <!-- With 2.5.252 the file grows without bound: JournalSizeTest, and issue 4387 of H2. -->
     <h2.version>2.4.240</h2.version>
@@ -84,6 +86,13 @@
 
   <dependencyManagement>
     <dependencies>
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>${netty.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
       <dependency>
         <groupId>io.grpc</groupId>
         <artifactId>grpc-bom</artifactId>
@@ -181,6 +190,8 @@
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-jdbc_${scala.binary.version}</artifactId><version>${pekko.jdbc.version}</version></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-management_${scala.binary.version}</artifactId><version>${pekko.management.version}</version></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-management-cluster-http_${scala.binary.version}</artifactId><version>${pekko.management.version}</version></dependency>
+    <!-- The Redis port runs on Netty itself. The client keeps gRPC's shaded copy, which cannot conflict with an application's Netty. -->
+    <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-netty-shaded</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-stub</artifactId></dependency>
@@ -188,6 +199,7 @@
     <dependency><groupId>com.google.guava</groupId><artifactId>guava</artifactId></dependency>
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId></dependency>
     <dependency><groupId>com.github.ben-manes.caffeine</groupId><artifactId>caffeine</artifactId><version>3.3.1</version></dependency>
+    <dependency><groupId>com.dynatrace.hash4j</groupId><artifactId>hash4j</artifactId><version>0.31.0</version></dependency>
     <dependency><groupId>at.yawk.lz4</groupId><artifactId>lz4-java</artifactId><version>1.11.2</version></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-csv</artifactId></dependency>

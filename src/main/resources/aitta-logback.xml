@@ -56,6 +56,7 @@
   <logger name="io.grpc" level="WARN"/>
   <!-- Netty warns on a machine without a hardware address, which it would only use for the ids of its channels. -->
   <logger name="io.grpc.netty.shaded.io.netty.util.internal.MacAddressUtil" level="ERROR"/>
+  <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
 
   <root level="WARN">
     <appender-ref ref="async"/>

@@ -13,7 +13,7 @@ import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.api.redis.resp.RequestReader;
 import io.aitta.api.redis.socket.ClientSocket;
 import io.aitta.api.redis.socket.RoundEventLoop;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.netty.channel.Channel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;

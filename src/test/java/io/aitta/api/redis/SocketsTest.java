@@ -79,7 +79,7 @@ class SocketsTest {
     void aClassPathWithoutTheRightNettyIsExplained() {
         assertThatThrownBy(() -> RedisServer.requireNetty(ClassLoader.getPlatformClassLoader()))
                 .isInstanceOf(ConfigException.class)
-                .hasMessageContaining("io.grpc:grpc-netty-shaded");
+                .hasMessageContaining("io.netty:netty-bom");
     }
 
     /** A node has at most 16 loops, so each loop gets a command that blocks its thread, and a bystander. */

@@ -34,11 +34,11 @@ import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Principal;
 import io.aitta.security.Tls;
-import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
-import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
-import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
-import io.grpc.netty.shaded.io.netty.channel.socket.SocketChannel;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.socket.SocketChannel;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -63,8 +63,8 @@ public final class RedisServer {
     /** The longest wait for disconnected clients at shutdown. A connection takes long only if it runs a slow command. */
     private static final Duration DISCONNECT_TIMEOUT = Duration.ofSeconds(2);
 
-    private static final String OLD_GRPC = "the Redis port needs a newer io.grpc:grpc-netty-shaded than the class path"
-            + " has; use gRPC 1.85 or later, or set aitta.redis.enabled = off";
+    private static final String OLD_NETTY = "the Redis port needs a newer Netty than the class path has;"
+            + " import io.netty:netty-bom 4.2 in your build, or set aitta.redis.enabled = off";
 
     private enum Port {
         REDIS("--redis-port"),
@@ -96,7 +96,7 @@ public final class RedisServer {
      * Opens the port.
      *
      * @return the open port; fails with a {@link ConfigException} that says why the port cannot be opened
-     * @throws ConfigException if the class path has a gRPC that is too old
+     * @throws ConfigException if the class path has a Netty that is too old
      */
     public static CompletionStage<RedisServer> open(
             ActorSystem<?> system,
@@ -163,12 +163,12 @@ public final class RedisServer {
                 .thenApply(bound -> new RedisServer(bindings, sockets, clients));
     }
 
-    /** The port needs Netty 4.2, but an application that embeds a node may have chosen a gRPC that contains 4.1. */
+    /** The port needs Netty 4.2, but an application that embeds a node may have chosen 4.1. */
     public static void requireNetty(ClassLoader classPath) {
         try {
-            Class.forName("io.grpc.netty.shaded.io.netty.channel.IoEventLoop", false, classPath);
+            Class.forName("io.netty.channel.IoEventLoop", false, classPath);
         } catch (ClassNotFoundException tooOld) {
-            throw new ConfigException(OLD_GRPC, tooOld);
+            throw new ConfigException(OLD_NETTY, tooOld);
         }
     }
 

@@ -2,13 +2,13 @@ package io.aitta.kv.redis.streams;
 
 import static io.aitta.kv.redis.RedisException.require;
 
+import com.dynatrace.hash4j.hashing.Hashing;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.strings.Xxh3;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.stream.IdempotentIds;
 import java.nio.ByteBuffer;
@@ -44,14 +44,15 @@ final class IdempotentAdd {
         long lowXor = 0;
         long highXor = 0;
         for (var field : Lists.partition(fields, 2)) {
-            var hash = Xxh3.hash128(field.get(0)
-                    .concat(littleEndian(field.get(0).size()))
-                    .concat(field.get(1))
-                    .toByteArray());
-            lowSum += hash.low();
-            highSum += hash.high();
-            lowXor ^= hash.low();
-            highXor ^= hash.high();
+            var hash = Hashing.xxh3_128()
+                    .hashBytesTo128Bits(field.get(0)
+                            .concat(littleEndian(field.get(0).size()))
+                            .concat(field.get(1))
+                            .toByteArray());
+            lowSum += hash.getLeastSignificantBits();
+            highSum += hash.getMostSignificantBits();
+            lowXor ^= hash.getLeastSignificantBits();
+            highXor ^= hash.getMostSignificantBits();
         }
         return littleEndian(lowSum ^ Long.rotateLeft(highXor, 1))
                 .concat(littleEndian(highSum ^ Long.rotateLeft(lowXor, 1)));

@@ -5,6 +5,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
+import com.dynatrace.hash4j.hashing.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
@@ -101,7 +102,7 @@ public final class StringCommands {
     }
 
     private static String digestOf(ByteString value) {
-        return HexFormat.of().toHexDigits(Xxh3.hash64(value.toByteArray()));
+        return HexFormat.of().toHexDigits(Hashing.xxh3_64().hashBytesToLong(value.toByteArray()));
     }
 
     /**

@@ -44,7 +44,6 @@
     <pekko.http.version>1.4.2</pekko.http.version>
     <pekko.http.spray.version>1.3.0</pekko.http.spray.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
-    <pekko.grpc.codegen.version>1.1.0</pekko.grpc.codegen.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
     <pekko.management.version>1.1.1</pekko.management.version>
     <grpc.version>1.85.1</grpc.version>
@@ -295,14 +294,8 @@
         <includes><include>LICENSE</include><include>NOTICE</include></includes>
         <targetPath>META-INF</targetPath>
       </resource>
+      <resource><directory>src/main/proto</directory></resource>
     </resources>
-    <extensions>
-      <extension>
-        <groupId>kr.motd.maven</groupId>
-        <artifactId>os-maven-plugin</artifactId>
-        <version>1.7.1</version>
-      </extension>
-    </extensions>
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -323,49 +316,44 @@
         </executions>
       </plugin>
       <plugin>
-        <groupId>org.xolstice.maven.plugins</groupId>
+        <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <version>0.6.1</version>
+        <!-- Later releases need Maven 3.9. -->
+        <version>3.10.3</version>
         <configuration>
-          <protoSourceRoot>${project.basedir}/src/main/proto</protoSourceRoot>
-          <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
-          <clearOutputDirectory>false</clearOutputDirectory>
-          <!-- Generating unchanged files again would make Maven recompile everything. -->
-          <checkStaleness>true</checkStaleness>
-        </configuration>
-        <executions>
-          <execution>
-            <id>messages-and-client-stubs</id>
-            <goals><goal>compile</goal><goal>compile-custom</goal></goals>
-            <configuration>
-              <pluginId>grpc-java</pluginId>
-              <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
-              <pluginParameter>@generated=omit</pluginParameter>
-            </configuration>
-          </execution>
-          <execution>
+          <protocVersion>${protobuf.version}</protocVersion>
+          <outputDirectory>${project.build.directory}/generated-sources/proto</outputDirectory>
+          <sourceDirectories><directory>${project.basedir}/src/main/proto</directory></sourceDirectories>
+          <!-- Pekko's generator takes its java from the PATH. -->
+          <environmentVariables><PATH>${java.home}/bin${path.separator}${env.PATH}</PATH></environmentVariables>
+          <!-- Otherwise every build would search all libraries for .proto files. -->
+          <ignoreProjectDependencies>true</ignoreProjectDependencies>
+          <importDependencies>
+            <dependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId><version>${grpc.version}</version></dependency>
+          </importDependencies>
+          <binaryMavenPlugins>
+            <binaryMavenPlugin>
+              <groupId>io.grpc</groupId>
+              <artifactId>protoc-gen-grpc-java</artifactId>
+              <version>${grpc.version}</version>
+              <options>@generated=omit</options>
+            </binaryMavenPlugin>
             <!--
-              Pekko gRPC's generator, as a plugin of protoc. pekko-grpc-maven-plugin runs the same generator, but it
-              rewrites all files in every build, and cannot import google/api/annotations.proto from a dependency.
+              The service interfaces. pekko-grpc-maven-plugin runs the same generator, but it rewrites all files in
+              every build, and cannot import google/api/annotations.proto from a dependency. This jar is executable.
+              A jvmMavenPlugin fails, because Scala's jar names are no valid module names.
             -->
-            <id>service-interfaces</id>
-            <goals><goal>compile-custom</goal></goals>
-            <configuration>
-              <protocPlugins>
-                <protocPlugin>
-                  <id>pekko-grpc</id>
-                  <groupId>org.apache.pekko</groupId>
-                  <artifactId>pekko-grpc-codegen_2.12</artifactId>
-                  <version>${pekko.grpc.codegen.version}</version>
-                  <mainClass>org.apache.pekko.grpc.gen.Main</mainClass>
-                </protocPlugin>
-              </protocPlugins>
-              <pluginId>pekko-grpc</pluginId>
-              <pluginExecutable>${project.build.directory}/protoc-plugins/protoc-gen-pekko-grpc</pluginExecutable>
-              <pluginParameter>language=Java,generate_client=false</pluginParameter>
-            </configuration>
-          </execution>
-        </executions>
+            <binaryMavenPlugin>
+              <groupId>org.apache.pekko</groupId>
+              <artifactId>pekko-grpc-codegen_2.12</artifactId>
+              <version>${pekko.grpc.version}</version>
+              <classifier>assembly</classifier>
+              <type>jar</type>
+              <options>language=Java,generate_client=false</options>
+            </binaryMavenPlugin>
+          </binaryMavenPlugins>
+        </configuration>
+        <executions><execution><goals><goal>generate</goal></goals></execution></executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -46,25 +46,34 @@
         <includes><include>LICENSE</include><include>NOTICE</include></includes>
         <targetPath>META-INF</targetPath>
       </resource>
+      <resource>
+        <directory>../src/main/proto</directory>
+        <includes><include>aitta/v1/*.proto</include></includes>
+        <excludes><exclude>aitta/v1/http.proto</exclude></excludes>
+      </resource>
     </resources>
-    <extensions>
-      <extension><groupId>kr.motd.maven</groupId><artifactId>os-maven-plugin</artifactId><version>1.7.1</version></extension>
-    </extensions>
     <plugins>
       <plugin>
-        <groupId>org.xolstice.maven.plugins</groupId>
+        <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <version>0.6.1</version>
+        <!-- Later releases need Maven 3.9. -->
+        <version>3.10.3</version>
         <configuration>
-          <protoSourceRoot>${project.basedir}/../src/main/proto</protoSourceRoot>
+          <protocVersion>${protobuf.version}</protocVersion>
+          <outputDirectory>${project.build.directory}/generated-sources/proto</outputDirectory>
+          <sourceDirectories><directory>${project.basedir}/../src/main/proto</directory></sourceDirectories>
           <includes><include>aitta/v1/*.proto</include></includes>
           <excludes><exclude>aitta/v1/http.proto</exclude></excludes>
-          <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
-          <pluginId>grpc-java</pluginId>
-          <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
-          <pluginParameter>@generated=omit</pluginParameter>
+          <binaryMavenPlugins>
+            <binaryMavenPlugin>
+              <groupId>io.grpc</groupId>
+              <artifactId>protoc-gen-grpc-java</artifactId>
+              <version>${grpc.version}</version>
+              <options>@generated=omit</options>
+            </binaryMavenPlugin>
+          </binaryMavenPlugins>
         </configuration>
-        <executions><execution><goals><goal>compile</goal><goal>compile-custom</goal></goals></execution></executions>
+        <executions><execution><goals><goal>generate</goal></goals></execution></executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

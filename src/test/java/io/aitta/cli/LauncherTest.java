@@ -86,10 +86,12 @@ class LauncherTest {
     void removesGeneratedSourcesWhenAProtoFileHasChanged() throws Exception {
         Path generated = Files.createDirectories(home.resolve("target/generated-sources"));
         Path stale = Files.writeString(generated.resolve("Removed.java"), "");
+        Path pluginCache = Files.createDirectories(home.resolve("target/protobuf-maven-plugin"));
         Path protos = Files.createDirectories(home.resolve("src/main/proto"));
         Files.setLastModifiedTime(protos, FileTime.from(Instant.now().plusSeconds(60)));
         assertThat(run(Map.of(), "get").text).contains("mvn:");
         assertThat(stale).doesNotExist();
+        assertThat(pluginCache).doesNotExist();
     }
 
     @Test

@@ -41,8 +41,7 @@
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
     <pekko.version>1.7.0</pekko.version>
-    <pekko.http.version>1.4.2</pekko.http.version>
-    <pekko.http.spray.version>1.3.0</pekko.http.spray.version>
+    <pekko.http.version>1.3.0</pekko.http.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
     <pekko.management.version>1.1.1</pekko.management.version>
@@ -86,6 +85,20 @@
   <dependencyManagement>
     <dependencies>
       <dependency>
+        <groupId>org.apache.pekko</groupId>
+        <artifactId>pekko-bom_${scala.binary.version}</artifactId>
+        <version>${pekko.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.pekko</groupId>
+        <artifactId>pekko-http-bom_${scala.binary.version}</artifactId>
+        <version>${pekko.http.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
         <groupId>io.netty</groupId>
         <artifactId>netty-bom</artifactId>
         <version>${netty.version}</version>
@@ -120,28 +133,9 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
-      <!-- Several libraries pull older releases of these; all modules of one toolkit must be of one release. -->
+      <!-- Several libraries pull older releases of these. -->
       <dependency><groupId>org.scala-lang</groupId><artifactId>scala-library</artifactId><version>${scala.version}</version></dependency>
       <dependency><groupId>org.scala-lang</groupId><artifactId>scala-reflect</artifactId><version>${scala.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-sharding_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-tools_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-coordination_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-distributed-data_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-query_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-pki_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-protobuf-v3_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-remote_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-stream_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-stream-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-testkit_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-slf4j_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-core_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-spray-json_${scala.binary.version}</artifactId><version>${pekko.http.spray.version}</version></dependency>
-      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-parsing_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>
       <dependency><groupId>com.google.guava</groupId><artifactId>guava</artifactId><version>33.8.0-jre</version></dependency>
       <dependency><groupId>com.google.code.gson</groupId><artifactId>gson</artifactId><version>2.15.0</version></dependency>
@@ -171,20 +165,23 @@
     <dependency><groupId>com.fasterxml.jackson.module</groupId><artifactId>jackson-module-parameter-names</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.module</groupId><artifactId>jackson-module-scala_${scala.binary.version}</artifactId></dependency>
 
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-stream_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-sharding-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-query_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-serialization-jackson_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-slf4j_${scala.binary.version}</artifactId><version>${pekko.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-spray-json_${scala.binary.version}</artifactId><version>${pekko.http.spray.version}</version></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-typed_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-stream_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-typed_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-cluster-sharding-typed_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-typed_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-query_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-serialization-jackson_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-slf4j_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http_${scala.binary.version}</artifactId></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-spray-json_${scala.binary.version}</artifactId></dependency>
     <dependency>
       <groupId>org.apache.pekko</groupId><artifactId>pekko-grpc-runtime_${scala.binary.version}</artifactId><version>${pekko.grpc.version}</version>
-      <!-- Only Pekko's gRPC client uses service discovery. -->
-      <exclusions><exclusion><groupId>org.apache.pekko</groupId><artifactId>pekko-discovery_${scala.binary.version}</artifactId></exclusion></exclusions>
+      <!-- Only Pekko's gRPC client uses service discovery, and only gRPC-Web uses CORS. -->
+      <exclusions>
+        <exclusion><groupId>org.apache.pekko</groupId><artifactId>pekko-discovery_${scala.binary.version}</artifactId></exclusion>
+        <exclusion><groupId>org.apache.pekko</groupId><artifactId>pekko-http-cors_${scala.binary.version}</artifactId></exclusion>
+      </exclusions>
     </dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-jdbc_${scala.binary.version}</artifactId><version>${pekko.jdbc.version}</version></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-management_${scala.binary.version}</artifactId><version>${pekko.management.version}</version></dependency>
@@ -245,7 +242,7 @@
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>test</scope></dependency>
     <!-- deploy/seed-search runs the simulators without Maven. -->
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
-    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-testkit-typed_${scala.binary.version}</artifactId><version>${pekko.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-testkit-typed_${scala.binary.version}</artifactId><scope>test</scope></dependency>
     <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-persistence-tck_${scala.binary.version}</artifactId>

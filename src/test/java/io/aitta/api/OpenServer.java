@@ -84,8 +84,7 @@ public final class OpenServer implements AutoCloseable {
     public static ActorSystem<?> newSystem() {
         var config = ConfigFactory.load(
                 ConfigFactory.parseString("pekko.loggers = [\"org.apache.pekko.event.slf4j.Slf4jLogger\"]")
-                        .withFallback(ConfigFactory.load().getConfig("aitta.client-system"))
-                        .withFallback(ConfigFactory.load().withOnlyPath("pekko.fail-mixed-versions")));
+                        .withFallback(ConfigFactory.load().getConfig("aitta.client-system")));
         return ActorSystem.create(Behaviors.empty(), "server", config);
     }
 

@@ -46,7 +46,6 @@ final class OpenHttpServer implements AutoCloseable {
                         """
                         pekko.loggers = ["org.apache.pekko.event.slf4j.Slf4jLogger"]
                         pekko.actor.provider = cluster
-                        pekko.fail-mixed-versions = off
                         pekko.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
                         pekko.cluster.jmx.enabled = off
                         aitta.admin-dispatcher { type = Dispatcher, executor = "thread-pool-executor" }

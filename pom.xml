@@ -37,6 +37,8 @@
     <aitta.timing>false</aitta.timing>
     <!-- Only the profiles 'dist' and 'packaging' build the distribution. -->
     <aitta.dist.phase>none</aitta.dist.phase>
+    <!-- The console gets the failures and the totals. The rest is in target/surefire-reports and target/failsafe-reports. -->
+    <aitta.quiet>true</aitta.quiet>
 
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
@@ -359,6 +361,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.5.0</version>
+        <configuration><propertiesEncoding>UTF-8</propertiesEncoding></configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
@@ -367,6 +370,8 @@
         <configuration>
           <parameters>true</parameters>
           <proc>none</proc>
+          <!-- Through javax.tools, javac would keep all comments and the end of every expression in memory. -->
+          <forceLegacyJavacApi>true</forceLegacyJavacApi>
           <compilerArgs><arg>-Xlint:unchecked,rawtypes,fallthrough,try,static</arg></compilerArgs>
         </configuration>
       </plugin>
@@ -387,6 +392,8 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.6.1</version>
         <configuration>
+          <redirectTestOutputToFile>${aitta.quiet}</redirectTestOutputToFile>
+          <statelessTestsetInfoReporter><disable>${aitta.quiet}</disable></statelessTestsetInfoReporter>
           <argLine>${aitta.test.jvm}</argLine>
           <includes><include>**/*Test.java</include></includes>
           <groups>${aitta.tests}</groups>
@@ -528,6 +535,8 @@
         <artifactId>maven-failsafe-plugin</artifactId>
         <version>3.6.1</version>
         <configuration>
+          <redirectTestOutputToFile>${aitta.quiet}</redirectTestOutputToFile>
+          <statelessTestsetInfoReporter><disable>${aitta.quiet}</disable></statelessTestsetInfoReporter>
           <argLine>${aitta.test.jvm}</argLine>
           <includes><include>**/*IT.java</include></includes>
           <groups>${aitta.its}</groups>
@@ -670,6 +679,12 @@
         <aitta.its>packaging</aitta.its>
         <aitta.dist.phase>package</aitta.dist.phase>
       </properties>
+    </profile>
+    <profile>
+      <!-- Whoever repeats a seed wants to see the simulator's log and the stack trace. -->
+      <id>one-seed</id>
+      <activation><property><name>aitta.seed</name></property></activation>
+      <properties><aitta.quiet>false</aitta.quiet></properties>
     </profile>
     <profile>
       <!-- mvn test -Pbench: compiles the benchmarks in src/bench, and runs their tests and no others. -->

@@ -166,6 +166,7 @@ public final class ContinuousBackup implements AutoCloseable {
      * @throws BackupException if the backup was rejected, or the location cannot be used
      * @throws AittaException if the cluster cannot be read at first, or rejects the token later
      */
+    @SuppressWarnings("try")
     public void run() throws IOException {
         try (var lock = repository.storage().lock(BackupLog.LOCK).orElse(null)) {
             check();

@@ -109,6 +109,7 @@ public final class ScheduledBackup {
      * @throws BackupException if the backup was rejected or stopped
      * @throws AittaException if the cluster cannot be read
      */
+    @SuppressWarnings("try")
     public Backup run() throws IOException {
         try (var lock = repository.storage().lock(BackupRepository.LOCK).orElse(null)) {
             var catalog = repository.catalog();

@@ -165,6 +165,7 @@ final class RedisPrompt implements AutoCloseable {
     }
 
     @Override
+    @SuppressWarnings("try")
     public void close() {
         try (var closing = socket) {
             socket = null;

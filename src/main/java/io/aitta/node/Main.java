@@ -12,11 +12,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import sun.misc.Signal;
-import sun.misc.SignalHandler;
 
 /** Runs one node in this process. */
 public final class Main {
@@ -71,15 +70,18 @@ public final class Main {
      * @return restores the previous handlers
      */
     private static Runnable onStopSignal(Runnable stop) {
-        var previous = new HashMap<Signal, SignalHandler>();
-        for (var signal : List.of(new Signal("TERM"), new Signal("INT"))) {
-            try {
-                previous.put(signal, Signal.handle(signal, received -> stop.run()));
-            } catch (IllegalArgumentException reserved) {
-                log.warn("{} will kill this node without a graceful shutdown, because the JVM runs with -Xrs", signal);
+        var previous = new HashMap<String, Object>();
+        for (String signal : List.of("TERM", "INT")) {
+            Object handler = Signals.register(signal, stop);
+            if (handler == null) {
+                log.warn(
+                        "SIG{} will kill this node without a graceful shutdown, because the JVM runs with -Xrs",
+                        signal);
+            } else {
+                previous.put(signal, handler);
             }
         }
-        return () -> previous.forEach(Signal::handle);
+        return () -> previous.forEach(Signals::unregister);
     }
 
     private static int run(ServeOptions options, CompletableFuture<Void> signalled) {

@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import static com.google.common.util.concurrent.Uninterruptibles.getUninterruptibly;
+
 import com.google.protobuf.Any;
 import com.google.protobuf.Message;
 import com.typesafe.config.ConfigFactory;
@@ -22,7 +24,9 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.StatusProto;
 import java.time.Duration;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -105,11 +109,11 @@ public final class OpenServer implements AutoCloseable {
     }
 
     @Override
-    public void close() throws Exception {
+    public void close() throws ExecutionException, TimeoutException {
         channel.shutdownNow();
-        server.close(Duration.ofMillis(200)).toCompletableFuture().get(10, TimeUnit.SECONDS);
+        getUninterruptibly(server.close(Duration.ofMillis(200)).toCompletableFuture(), 10, TimeUnit.SECONDS);
         system.terminate();
-        system.getWhenTerminated().toCompletableFuture().get(10, TimeUnit.SECONDS);
+        getUninterruptibly(system.getWhenTerminated().toCompletableFuture(), 10, TimeUnit.SECONDS);
     }
 
     /** A detail of an error, as the client sees it. */

@@ -97,6 +97,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aWatchSeesEveryEpochAndContinuesWhenItsNodeIsGone() throws Exception {
         BlockingQueue<Topology> seen = new LinkedBlockingQueue<>();
         try (var onlyFirst = AittaClient.builder()
@@ -114,6 +115,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aWatchWhoseListenerThrewIsToldOfLaterEpochs() throws Exception {
         BlockingQueue<Topology> seen = new LinkedBlockingQueue<>();
         try (var watch = client.watchTopology(topology -> {

@@ -130,6 +130,7 @@ class PortFuzzTest {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aWriteIsExecutedOnlyByThePortOfItsProtocol() throws IOException {
         var table = client.table("default");
         for (Port protocol : List.of(Port.GRPC, Port.HTTP, Port.REDIS)) {

@@ -103,6 +103,7 @@ public final class SeaweedFs implements AutoCloseable {
         return Stream.of(names).collect(Collectors.toMap(name -> name, name -> free.next()));
     }
 
+    @SuppressWarnings("try")
     private static boolean isFree(int port) {
         try (var socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
             return true;

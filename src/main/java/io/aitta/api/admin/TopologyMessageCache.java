@@ -141,9 +141,13 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     }
 
     @Override
-    public void close() throws Exception {
+    public void close() {
         for (var subscription : subscriptions) {
-            subscription.close();
+            try {
+                subscription.close();
+            } catch (Exception e) {
+                throw new IllegalStateException("unsubscribing only removes a listener", e);
+            }
         }
     }
 }

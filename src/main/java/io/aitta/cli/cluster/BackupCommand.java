@@ -198,6 +198,7 @@ final class BackupCommand extends CommandGroup {
             }
         }
 
+        @SuppressWarnings("try")
         private int follow(BackupRepository backups) throws IOException {
             var options = new ContinuousBackup.Options(
                     new Manifest.Scope(tableOption(), tablesOnly),
@@ -235,6 +236,7 @@ final class BackupCommand extends CommandGroup {
                     + ", all written before " + Instant.ofEpochMilli(made.startedMillis());
         }
 
+        @SuppressWarnings("try")
         private Backup create(BackupRepository backups) {
             var scope = new Manifest.Scope(tableOption(), tablesOnly);
             var create = new ScheduledBackup(

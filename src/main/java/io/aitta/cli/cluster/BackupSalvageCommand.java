@@ -51,6 +51,7 @@ final class BackupSalvageCommand extends CliCommand {
     private String location;
 
     @Override
+    @SuppressWarnings("try")
     public Integer call() {
         try (var backups = BackupLocations.open(location, io().environment());
                 var locked = StoppedNode.open(dataDir);

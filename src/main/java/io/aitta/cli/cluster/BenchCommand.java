@@ -176,6 +176,7 @@ final class BenchCommand extends CliCommand {
         }
     }
 
+    @SuppressWarnings("try")
     private int measure(BenchOutput output, AittaTable table) throws InterruptedException {
         BenchPlan plan = output.plan();
         var scans = ordered ? ScanOptions.DEFAULT.ordered() : ScanOptions.DEFAULT;

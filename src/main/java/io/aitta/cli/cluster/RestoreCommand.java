@@ -137,6 +137,7 @@ final class RestoreCommand extends AdminCliCommand {
         }
     }
 
+    @SuppressWarnings("try")
     private int restore(BackupRepository backups, Restore.Options options) throws IOException {
         var target = new RestoreTarget.ClientTarget(client(), settings().timeout());
         var restore = new Restore(backups, target, options, this::show);

@@ -64,6 +64,7 @@ public final class Polling {
     }
 
     /** Like {@link #await}, but does not treat a timeout or Ctrl-C as an error. */
+    @SuppressWarnings("try")
     public static <T> Result<T> poll(Optional<Duration> timeout, Duration interval, Supplier<Status<T>> poll) {
         var stop = new CountDownLatch(1);
         try (var interrupts = InterruptHandler.onCtrlC(stop::countDown)) {

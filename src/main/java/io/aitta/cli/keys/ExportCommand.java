@@ -267,6 +267,7 @@ final class ExportCommand extends CliCommand {
                 reads.isEventual() ? Optional.empty() : Optional.of(snapshots));
     }
 
+    @SuppressWarnings("try")
     private int run(ExportFile file) throws IOException {
         progress.start();
         var pump = new Pump<>(file, file.checkpoint(), failure -> false, totals -> {
@@ -306,6 +307,7 @@ final class ExportCommand extends CliCommand {
         }
     }
 
+    @SuppressWarnings("try")
     private KeyRange range() {
         KeyRange range = prefix == null ? KeyRange.all() : KeyRange.ofPrefix(prefix);
         return tag == null ? range : range.withTag(Values.utf8(tag));

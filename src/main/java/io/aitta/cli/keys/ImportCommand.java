@@ -169,6 +169,7 @@ final class ImportCommand extends CliCommand {
         return Files.newInputStream(path);
     }
 
+    @SuppressWarnings("try")
     private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
         var writer = new RowWriter(table(), ifAbsent, resume);
         progress.start();
@@ -268,6 +269,7 @@ final class ImportCommand extends CliCommand {
             }
         }
 
+        @SuppressWarnings("try")
         private ImportResult copy() throws IOException {
             var writers = new HashMap<Integer, RowWriter>();
             Pump.Sink<RedisRows.Key> tables = (key, row) -> writers.computeIfAbsent(
@@ -310,6 +312,7 @@ final class ImportCommand extends CliCommand {
             return !"stop".equals(onError);
         }
 
+        @SuppressWarnings("try")
         private ImportResult follow() throws IOException {
             if (ifAbsent) {
                 throw CommandException.badInput(

@@ -90,6 +90,7 @@ final class RangeCommands {
         private ReadMixin reads;
 
         @Override
+        @SuppressWarnings("try")
         public Integer call() {
             ScanOptions options = options();
             AittaTable table = reads.applyTo(table());

@@ -75,6 +75,7 @@ final class WatchCommand extends CliCommand {
     private final AtomicBoolean stopped = new AtomicBoolean();
 
     @Override
+    @SuppressWarnings("try")
     public Integer call() {
         WatchTarget target = target();
         ByteString from = token();

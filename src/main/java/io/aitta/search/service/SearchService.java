@@ -33,6 +33,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The search indexes of a node: gives each replica that has some an indexer, and accepts searches. Thread-safe. */
+@SuppressWarnings("try") // close() waits for threads, and its caller handles the interrupt.
 public final class SearchService implements BulkReader, AutoCloseable {
 
     /** How often {@link #sweep} should be called. */

@@ -171,6 +171,7 @@ final class FollowedPrimary implements Closeable {
 
     /** Disconnects from the primary. {@link #use} may be called again afterwards. */
     @Override
+    @SuppressWarnings("try")
     public void close() throws IOException {
         try (var closed = link) {
             link = null;

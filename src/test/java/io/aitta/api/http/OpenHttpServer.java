@@ -1,5 +1,7 @@
 package io.aitta.api.http;
 
+import static com.google.common.util.concurrent.Uninterruptibles.getUninterruptibly;
+
 import com.typesafe.config.ConfigFactory;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.RequestRecorder;
@@ -17,7 +19,9 @@ import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.UnaryOperator;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
@@ -133,9 +137,9 @@ final class OpenHttpServer implements AutoCloseable {
     }
 
     @Override
-    public void close() throws Exception {
-        server.close(Duration.ofMillis(200)).toCompletableFuture().get(10, TimeUnit.SECONDS);
+    public void close() throws ExecutionException, TimeoutException {
+        getUninterruptibly(server.close(Duration.ofMillis(200)).toCompletableFuture(), 10, TimeUnit.SECONDS);
         system.terminate();
-        system.getWhenTerminated().toCompletableFuture().get(20, TimeUnit.SECONDS);
+        getUninterruptibly(system.getWhenTerminated().toCompletableFuture(), 20, TimeUnit.SECONDS);
     }
 }

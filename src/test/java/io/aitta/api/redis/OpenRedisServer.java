@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import static com.google.common.util.concurrent.Uninterruptibles.getUninterruptibly;
+
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.FakeChanges;
 import io.aitta.api.FakePartitions;
@@ -24,7 +26,9 @@ import io.aitta.security.PortSecurity;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.pekko.actor.typed.ActorSystem;
 
 /** A real port with partitions in memory behind it. */
@@ -107,10 +111,10 @@ public final class OpenRedisServer implements AutoCloseable {
     }
 
     @Override
-    public void close() throws Exception {
-        server.close(Duration.ofSeconds(5)).toCompletableFuture().get(10, TimeUnit.SECONDS);
+    public void close() throws ExecutionException, TimeoutException {
+        getUninterruptibly(server.close(Duration.ofSeconds(5)).toCompletableFuture(), 10, TimeUnit.SECONDS);
         system.terminate();
-        system.getWhenTerminated().toCompletableFuture().get(10, TimeUnit.SECONDS);
+        getUninterruptibly(system.getWhenTerminated().toCompletableFuture(), 10, TimeUnit.SECONDS);
         metrics.close();
     }
 }

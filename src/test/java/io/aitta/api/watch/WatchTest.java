@@ -120,6 +120,7 @@ class WatchTest {
     /** Measures the time from a topology change on the node to the listener of a client, with 10,000 partitions. */
     @Test
     @Tag("slow")
+    @SuppressWarnings("try")
     void aChangeIsPushedToClientsAtOnce() throws Exception {
         var large = FakeTopology.of(4, "default", 250).toBuilder();
         for (int i = 1; i < 40; i++) {
@@ -156,6 +157,7 @@ class WatchTest {
     }
 
     @Test
+    @SuppressWarnings("try")
     void clientsLearnOfAnUnreachableNodeWithoutANewEpoch() throws Exception {
         var topology = FakeTopology.of(4, "default", 1).toBuilder();
         open.topology.publish(topology.build());

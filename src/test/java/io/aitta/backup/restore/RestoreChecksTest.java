@@ -108,6 +108,7 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     @Test
+    @SuppressWarnings("try")
     void theLeftoversOfAKilledRestoreAreRemovedByTheNextRestore() throws IOException {
         Path left = Files.createDirectories(temporary.resolve("aitta-restore-123/partition"));
         Files.createFile(left.resolveSibling("lock"));

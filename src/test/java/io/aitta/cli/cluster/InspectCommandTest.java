@@ -239,6 +239,7 @@ class InspectCommandTest {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aDirectoryThatIsInUseIsRejected() throws Exception {
         try (var running = DataDirectory.open(dir, Optional.empty())) {
             var result = binlog();

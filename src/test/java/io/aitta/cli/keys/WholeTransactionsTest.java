@@ -106,6 +106,7 @@ class WholeTransactionsTest extends LiveImportFixture {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aLiveImportKeepsTransactionsWholeThroughASplitAndAnInterruption() throws IOException {
         var redis = start(Current.REDIS_8, "--repl-backlog-size 64mb");
         splitTable("default", 2);
@@ -128,6 +129,7 @@ class WholeTransactionsTest extends LiveImportFixture {
     }
 
     @Test
+    @SuppressWarnings("try")
     void exportsAndAFullBackupHaveWholeTransactions() throws IOException {
         var redis = start(Current.REDIS_8, "");
         String export = "export redis://127.0.0.1:" + redis.address().getPort();

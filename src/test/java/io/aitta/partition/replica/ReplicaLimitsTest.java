@@ -219,6 +219,7 @@ class ReplicaLimitsTest extends LiveGroup {
     }
 
     @Test
+    @SuppressWarnings("try")
     void anotherReplicaTakesOverWhenTheBinlogOfANewPrimaryFails() {
         start(Statuses.N1, Statuses.N2, Statuses.N3);
         var old = primary().orElseThrow();
@@ -249,6 +250,7 @@ class ReplicaLimitsTest extends LiveGroup {
     }
 
     @Test
+    @SuppressWarnings("try")
     void readsThatWaitForASlowDiskDoNotStopThePartition() throws Exception {
         start(Statuses.N1, Statuses.N2);
         var node = primary().orElseThrow();

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Timeout;
 @Tag("slow")
 class SlowDiskTest extends LiveGroup {
     @Test
+    @SuppressWarnings("try")
     void anotherPrimaryTakesOverFromAJournalThatHangsAndItsNodeForwardsWrites() {
         var old = primaryOfThree();
         try (var disk = stall(old)) {
@@ -46,6 +47,7 @@ class SlowDiskTest extends LiveGroup {
     }
 
     @Test
+    @SuppressWarnings("try")
     void anotherPrimaryTakesOverFromAJournalThatHangsDuringACheckpoint() {
         var old = primaryOfThree();
         var applyState = old.replicas.get(P).store().applyState();
@@ -81,6 +83,7 @@ class SlowDiskTest extends LiveGroup {
     }
 
     @Test
+    @SuppressWarnings("try")
     void whileAllJournalsHangWritesAreRejectedWithTheReason() {
         var primary = primaryOfThree();
         var holders = List.copyOf(nodes);

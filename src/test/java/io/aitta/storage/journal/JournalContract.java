@@ -142,6 +142,7 @@ abstract class JournalContract {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aDropAlsoRemovesTheLastWriteOfTheStoppedActor() throws Exception {
         CompletionStage<Void> written;
         CompletionStage<Void> dropped;
@@ -158,6 +159,7 @@ abstract class JournalContract {
     }
 
     @Test
+    @SuppressWarnings("try")
     void anActorThatStartsDuringTheLastWriteOfItsPredecessorWaitsForIt() throws Exception {
         add("a", 1, 10);
         TestProbe<Long> probe = kit.createTestProbe();
@@ -226,6 +228,7 @@ abstract class JournalContract {
     }
 
     @Test
+    @SuppressWarnings("try")
     void aPurgeThatStillWaitsLeavesTheNextReplicaOfThePartitionAlone() throws Exception {
         var binlogs = journal.binlogs();
         var others = IntStream.range(0, 30).mapToObj(i -> "r" + i).toList();

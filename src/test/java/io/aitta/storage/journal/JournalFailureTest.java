@@ -133,6 +133,7 @@ class JournalFailureTest {
     }
 
     @Test
+    @SuppressWarnings("try")
     void theJournalReportsTheDurationOfADiskHangWithoutBlocking() {
         writeSome(50);
         awaitBusy(0);

@@ -74,7 +74,7 @@ public final class PostgresServer implements AutoCloseable {
     }
 
     /** Stops without letting anything finish, as a crash would. */
-    void crash() throws Exception {
+    void crash() throws IOException {
         runAsUser("pg_ctl", "-D", data.toString(), "-m", "immediate", "-w", "stop");
     }
 
@@ -82,7 +82,7 @@ public final class PostgresServer implements AutoCloseable {
         return "jdbc:postgresql://127.0.0.1:" + port + "/postgres";
     }
 
-    private void runAsUser(String program, String... arguments) throws Exception {
+    private void runAsUser(String program, String... arguments) throws IOException {
         List<String> command = new ArrayList<>();
         if (isRoot()) {
             command.addAll(List.of("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"));
@@ -96,7 +96,7 @@ public final class PostgresServer implements AutoCloseable {
         return "root".equals(System.getProperty("user.name"));
     }
 
-    private static void run(List<String> command) throws Exception {
+    private static void run(List<String> command) throws IOException {
         Path output = Files.createTempFile("aitta-postgres", ".out");
         try {
             Process process = new ProcessBuilder(command)
@@ -108,6 +108,9 @@ public final class PostgresServer implements AutoCloseable {
                 process.destroyForcibly();
                 throw new IllegalStateException(command + " failed: " + Files.readString(output));
             }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException(command + " was interrupted", e);
         } finally {
             Files.delete(output);
         }
@@ -122,7 +125,7 @@ public final class PostgresServer implements AutoCloseable {
     }
 
     @Override
-    public void close() throws Exception {
+    public void close() throws IOException {
         Runtime.getRuntime().removeShutdownHook(stopAtExit);
         crash();
         try (Stream<Path> files = Files.walk(data)) {

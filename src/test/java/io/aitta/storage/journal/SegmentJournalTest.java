@@ -85,6 +85,7 @@ class SegmentJournalTest extends JournalContract {
     }
 
     @Test
+    @SuppressWarnings("try")
     void theWritesOfAllReplicasShareOneFsyncAndAnInvalidWriteFailsAlone(@TempDir Path own) {
         var fsyncs = new AtomicInteger();
         try (var journal = Rig.openIntercepted(

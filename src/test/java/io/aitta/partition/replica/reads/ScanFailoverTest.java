@@ -52,6 +52,7 @@ class ScanFailoverTest extends LiveGroup {
     }
 
     @Test
+    @SuppressWarnings("try")
     void scansSucceedOnAllNodesWhileTheFormerPrimarysJournalHangs() {
         try (var disk = new StalledDisk(old.journal, ReplicaLog.persistenceId(old.id, P))) {
             awaitTakeOver();

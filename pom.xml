@@ -43,6 +43,7 @@
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
     <pekko.version>1.7.0</pekko.version>
+    <!-- Take 1.4, whose parsers are stricter, as soon as the build can resolve its BOM and its pekko-http-spray-json. -->
     <pekko.http.version>1.3.0</pekko.http.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
@@ -372,6 +373,7 @@
           <proc>none</proc>
           <!-- Through javax.tools, javac would keep all comments and the end of every expression in memory. -->
           <forceLegacyJavacApi>true</forceLegacyJavacApi>
+          <!-- A method whose resource only has to stay open, such as a lock, gets @SuppressWarnings("try"). -->
           <compilerArgs><arg>-Xlint:unchecked,rawtypes,fallthrough,try,static</arg></compilerArgs>
         </configuration>
       </plugin>

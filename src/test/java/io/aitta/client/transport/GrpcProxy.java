@@ -9,6 +9,7 @@ import io.aitta.client.AittaClient;
 import io.aitta.client.Endpoint;
 import io.aitta.common.Release;
 import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KeyError;
@@ -129,7 +130,10 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
         for (int port = 0; port < ports; port++) {
             var server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                     .permitKeepAliveTime(1, TimeUnit.SECONDS);
-            for (var service : List.of(KvGrpc.getServiceDescriptor(), AdminGrpc.getServiceDescriptor())) {
+            for (var service : List.of(
+                    KvGrpc.getServiceDescriptor(),
+                    AdminGrpc.getServiceDescriptor(),
+                    BackupGrpc.getServiceDescriptor())) {
                 var definition = ServerServiceDefinition.builder(service);
                 for (var method : service.getMethods()) {
                     definition.addMethod(untyped(method), handler(port, untyped(method)));

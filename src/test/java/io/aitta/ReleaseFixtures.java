@@ -31,6 +31,13 @@ public final class ReleaseFixtures {
         return ROOT.resolve(release);
     }
 
+    /** The releases whose nodes may be in a cluster with this build. */
+    public static List<Path> ofPeers() throws IOException {
+        return all().stream()
+                .filter(release -> Files.exists(release.resolve("peer-messages.txt")))
+                .toList();
+    }
+
     public static List<Path> all() throws IOException {
         try (var directories = Files.list(ROOT)) {
             var all = directories.sorted().toList();

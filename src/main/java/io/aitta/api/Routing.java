@@ -29,7 +29,6 @@ public final class Routing {
     private static final long RETRY_MILLIS = 50;
 
     private final TopologySource topology;
-    private final SlotRule slotRule = new SlotRule(this);
 
     private volatile RoutingTable table;
     /** Completes when misrouted requests should be retried. Shared by all of them, and guarded by {@code this}. */
@@ -53,10 +52,6 @@ public final class Routing {
             table = known;
         }
         return known;
-    }
-
-    public SlotRule slotRule() {
-        return slotRule;
     }
 
     /** Whether a response is the rejection of a partition that does not own the slots of the read. */
@@ -114,7 +109,7 @@ public final class Routing {
     /**
      * The destination of a request.
      *
-     * @param slots see {@link SlotRule#find}
+     * @param slots see {@link KeySlots#of}
      * @param knownEpoch the topology epoch that the client knows; 0 if none
      */
     public record Target(Routing routing, TableRoutes table, SlotRange slots, long knownEpoch) {

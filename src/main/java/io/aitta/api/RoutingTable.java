@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
@@ -318,16 +317,6 @@ public final class RoutingTable {
             return children.get(partition);
         }
 
-        /**
-         * Whether an atomic request may have keys of any partitions, now and after any split. False only during the
-         * upgrade from release 0.2.0.
-         */
-        public boolean hasTransactionsAcrossPartitions() {
-            return ids.length > 1
-                    ? table.hasCoordinator()
-                    : Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clusterVersion);
-        }
-
         /** Whether Redis clients are told that the table is a Redis Cluster. */
         public boolean isRedisCluster() {
             return redisMode() == RedisMode.REDIS_MODE_CLUSTER
@@ -377,7 +366,7 @@ public final class RoutingTable {
                 return owner;
             }
             if (!table.hasCoordinator()) {
-                throw ApiException.of(ErrorReason.CROSS_SLOT, SlotRule.explanation(this));
+                throw ApiException.of(ErrorReason.CROSS_SLOT, "the table '" + name() + "' has no coordinator");
             }
             return owner.coordinator();
         }
@@ -410,7 +399,7 @@ public final class RoutingTable {
         }
 
         public Write write(ByteString key, byte[] operation) {
-            int slot = SlotRule.slotOf(key);
+            int slot = KeySlots.slotOf(key);
             return Write.toKeys(idOfSlot(slot), slot, operation);
         }
 

@@ -336,7 +336,7 @@ public final class BackupCreator {
                 }
                 if (aligned.size() == tables.size()) {
                     return tables.stream()
-                            .map(table -> backupOf(table).withIndexes(source.indexesIfPossible(topology, table)))
+                            .map(table -> backupOf(table).withIndexes(source.indexesIfPossible(table)))
                             .toList();
                 }
                 if (started.isEmpty()) {

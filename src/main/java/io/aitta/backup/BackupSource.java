@@ -3,7 +3,6 @@ package io.aitta.backup;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.PartitionStream;
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -52,10 +51,8 @@ public interface BackupSource {
     List<List<String>> indexes(Table table);
 
     /** Like {@link #indexes}, for any table. It asks nothing if the table cannot have an index. */
-    default List<List<String>> indexesIfPossible(Topology topology, Table table) {
-        return table.getPartitions() == 1 && Feature.SEARCH.isEnabledAt(topology.getClusterVersion())
-                ? indexes(table)
-                : List.of();
+    default List<List<String>> indexesIfPossible(Table table) {
+        return table.getPartitions() == 1 ? indexes(table) : List.of();
     }
 
     /** Starts to read a partition of this table. */

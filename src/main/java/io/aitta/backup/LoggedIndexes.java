@@ -2,7 +2,6 @@ package io.aitta.backup;
 
 import io.aitta.backup.LogBatch.LoggedTable;
 import io.aitta.proto.v1.Table;
-import io.aitta.proto.v1.Topology;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,14 +32,14 @@ final class LoggedIndexes {
      * @param logged the table as the log has it so far; null if it is new
      * @throws io.aitta.client.AittaException if the indexes cannot be read now
      */
-    List<List<String>> of(Topology topology, Table table, @Nullable LoggedTable logged) {
+    List<List<String>> of(Table table, @Nullable LoggedTable logged) {
         Object positions = logged == null ? Map.of() : Map.copyOf(logged.positions());
         var before = last.get(table.getName());
         boolean isKnown = before != null && before.tableEpoch() == table.getCreatedEpoch();
         if (before != null && isKnown && before.positions().equals(positions)) {
             return before.indexes();
         }
-        var indexes = source.indexesIfPossible(topology, table);
+        var indexes = source.indexesIfPossible(table);
         last.put(table.getName(), new Reading(table.getCreatedEpoch(), positions, indexes));
         return before != null && isKnown && !Set.copyOf(indexes).containsAll(before.indexes())
                 ? before.indexes()

@@ -107,7 +107,7 @@ final class ShippingRound {
     /** A table that cannot be read keeps its logged indexes, and counts as behind. */
     private List<List<String>> indexesOf(Table table, @Nullable LoggedTable known) {
         try {
-            return sources.indexes().of(topology, table, known);
+            return sources.indexes().of(table, known);
         } catch (AittaException unavailable) {
             withUnreadIndexes.add(table.getName());
             return known != null && known.definition().epoch() == table.getCreatedEpoch()

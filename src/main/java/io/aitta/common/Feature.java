@@ -9,16 +9,8 @@ import java.util.Arrays;
  * it. Until then, old and new releases run together and can replace each other. CONTRIBUTING.md has the recipe.
  */
 public enum Feature {
-    /** Everything in release 0.2.0, which is always enabled. */
-    BASE(2),
-    /** A position of a backup or an export has a fingerprint. A client sends the position back, to any node. */
-    POSITION_FINGERPRINTS(3),
-    /** An atomic request may have keys of several partitions: tables get a coordinator, and partitions log locks. */
-    CROSS_PARTITION_TRANSACTIONS(3),
-    /** The JSON type, its commands, and the protocol version in a command. */
-    JSON(3),
-    /** Search indexes: their definitions in a partition, and the FT commands. */
-    SEARCH(3),
+    /** Everything in release 0.3.0, which is always enabled. */
+    BASE(3),
     /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
     PACKED_OUTCOMES(4);
 

@@ -5,14 +5,14 @@ import java.util.Optional;
 /**
  * A build of Aitta, and the cluster versions at which it can run, both ends included. See {@link Feature}.
  *
- * @param name such as "0.2.0"
+ * @param name such as "0.3.0"
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.4.0", 2, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.4.0", 3, Feature.newestVersion());
 
     /** The last release that supports the cluster version below the lowest one of {@link #CURRENT}. */
-    private static final String LAST_WITH_OLDER_VERSION = "0.2.0";
+    private static final String LAST_WITH_OLDER_VERSION = "0.3.0";
 
     public boolean supports(int clusterVersion) {
         return minVersion <= clusterVersion && clusterVersion <= maxVersion;

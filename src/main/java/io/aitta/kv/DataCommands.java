@@ -71,9 +71,9 @@ public final class DataCommands {
         DumpCommands.register(REGISTRY);
         ReplayCommand.register(REGISTRY);
         FollowCommand.register(REGISTRY);
-        IndexCommands.register(REGISTRY.since(Feature.SEARCH));
+        IndexCommands.register(REGISTRY);
         KeyCommands.register(REGISTRY);
-        KeyScan.register(REGISTRY.since(Feature.CROSS_PARTITION_TRANSACTIONS));
+        KeyScan.register(REGISTRY);
         REGISTRY.add("time", 1, READ, Keys.NONE, call -> keys -> Replies.time(keys.readTime()));
         Publications.register(REGISTRY);
         StringCommands.register(REGISTRY);
@@ -91,10 +91,10 @@ public final class DataCommands {
         HashCommands.register(REGISTRY);
         FieldExpiryCommands.register(REGISTRY);
         ArrayCommands.register(REGISTRY);
-        JsonReads.register(REGISTRY.since(Feature.JSON));
-        JsonWrites.register(REGISTRY.since(Feature.JSON));
-        JsonScalars.register(REGISTRY.since(Feature.JSON));
-        JsonArrays.register(REGISTRY.since(Feature.JSON));
+        JsonReads.register(REGISTRY);
+        JsonWrites.register(REGISTRY);
+        JsonScalars.register(REGISTRY);
+        JsonArrays.register(REGISTRY);
     }
 
     private DataCommands() {}

@@ -10,11 +10,7 @@ import org.apache.pekko.actor.typed.DispatcherSelector;
 /** The part of a node that reports on the other parts: to other nodes through the {@link NodeAgent}, and to Prometheus. */
 record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data, Frontend frontend) {
     void start() {
-        var gauges = new StorageGauges(
-                disk.store(),
-                base.directory().path(),
-                frontend.admission(),
-                frontend.tables().slotRule());
+        var gauges = new StorageGauges(disk.store(), base.directory().path(), frontend.admission());
         measureHeap();
         startAgent(gauges);
         registerMeters(gauges);

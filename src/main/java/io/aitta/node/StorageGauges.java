@@ -1,7 +1,6 @@
 package io.aitta.node;
 
 import io.aitta.api.AdmissionControl;
-import io.aitta.api.SlotRule;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
@@ -19,13 +18,12 @@ import org.slf4j.LoggerFactory;
  * Measures the data and the free disk space of a node. Values that cannot be read are reported as 0, and the reason is
  * logged. Thread-safe.
  */
-record StorageGauges(Store store, Path directory, AdmissionControl admission, SlotRule slotRule)
-        implements Supplier<LoadReport> {
+record StorageGauges(Store store, Path directory, AdmissionControl admission) implements Supplier<LoadReport> {
     private static final Logger LOG = LoggerFactory.getLogger(StorageGauges.class);
 
     @Override
     public LoadReport get() {
-        var load = LoadReport.newBuilder().putAllCrossSlotRequests(slotRule.recentCrossSlotRequests());
+        var load = LoadReport.newBuilder();
         var status = load.getStatusBuilder().setRequestsInFlight(admission.requests());
         try {
             FileStore disk = Files.getFileStore(directory);

@@ -19,7 +19,6 @@ import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +57,6 @@ public final class FailoverAgent {
      * @param topology the encoded topology of the node, if it is newer than the requester's; otherwise empty
      * @param successorId see {@link Adopted}
      * @param isPassive whether the node's replicas do not vote, because they have not started or are fenced
-     * @param directory null from release 0.2.0, which reports replicas only as a member of the requester's cluster
      */
     public record Holdings(
             boolean isStarting,
@@ -66,7 +64,7 @@ public final class FailoverAgent {
             ByteString topology,
             String successorId,
             boolean isPassive,
-            @Nullable Directory directory)
+            Directory directory)
             implements CborMessage {
         Holdings with(List<Held> others) {
             return new Holdings(isStarting, others, topology, successorId, isPassive, directory);

@@ -125,18 +125,13 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
     private static Optional<String> successorAmong(Collection<Holdings> all, List<Topology> newer, Topology known) {
         return Stream.concat(
                         all.stream()
-                                .filter(ofNode -> clusterOf(ofNode, known).equals(known.clusterId()))
+                                .filter(ofNode -> ofNode.directory().clusterId().equals(known.clusterId()))
                                 .map(Holdings::successorId),
                         newer.stream()
                                 .filter(other -> other.formerClusterIds().contains(known.clusterId()))
                                 .map(Topology::clusterId))
                 .filter(id -> !id.isEmpty())
                 .findFirst();
-    }
-
-    private static String clusterOf(Holdings holdings, Topology known) {
-        Directory directory = holdings.directory();
-        return directory == null ? known.clusterId() : directory.clusterId();
     }
 
     private static Set<NodeId> nodes(Topology topology, Predicate<NodeInfo> condition) {
@@ -170,7 +165,9 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
             }
             // A running node prevents the failover instead of being left out with its data. A node of a former cluster
             // has missed the last failover, and is about to follow it.
-            if (held == null || held.isStarting() || !clusterOf(held, last).equals(last.clusterId())) {
+            if (held == null
+                    || held.isStarting()
+                    || !held.directory().clusterId().equals(last.clusterId())) {
                 return completed(rejected(
                         ErrorReason.NODE_NOT_UP,
                         "node " + node.id() + " is running, but has not reported its replicas; its /ready says why."
@@ -197,9 +194,7 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
     /** Whether the responding process has another data directory than the node, or one of an unrelated cluster. */
     private static boolean isStranger(Holdings held, NodeInfo node, Topology last) {
         Directory directory = held.directory();
-        if (directory == null) {
-            return node.hasLostDisk();
-        }
+
         boolean isRelated = directory.clusterId().equals(last.clusterId())
                 || last.formerClusterIds().contains(directory.clusterId());
         return !isRelated || !directory.incarnation().equals(node.incarnation()) || last.isRemoved(node.incarnation());

@@ -1,7 +1,6 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -37,7 +36,7 @@ record SplitSeals(PartitionAccess partitions) {
     CompletionStage<Actions> apply(Actions actions, Topology topology) {
         var seals = new HashMap<PartitionId, CompletableFuture<Boolean>>();
         for (var command : actions.writes()) {
-            if (command instanceof BeginSplits begin && Feature.SEARCH.isEnabledAt(topology.clusterVersion())) {
+            if (command instanceof BeginSplits begin) {
                 begin.splits().stream()
                         .map(TopologyCommand.PlannedSplit::partition)
                         .filter(partition ->

@@ -57,6 +57,9 @@ public final class FakePartitions implements PartitionAccess {
     /** The response to all reads of keys; null to serve them. */
     public volatile Rejection readRejection;
 
+    /** Whether the partitions of a table keep their keys in one place, where its coordinator finds them too. */
+    public volatile boolean sharesKeys;
+
     private final Map<PartitionId, State> states = new ConcurrentHashMap<>();
 
     /** Called first for each write. If it returns null, the write is applied as usual. */
@@ -244,7 +247,7 @@ public final class FakePartitions implements PartitionAccess {
     }
 
     private State state(PartitionId partition) {
-        return states.computeIfAbsent(partition, unused -> new State());
+        return states.computeIfAbsent(sharesKeys ? partition.sibling(0) : partition, unused -> new State());
     }
 
     /** These partitions know no topology. Each owns all slots, and would reject an operation that expects fewer. */

@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import io.aitta.api.redis.push.Subscription;
+import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Partition;
@@ -42,7 +44,10 @@ public final class FakeTopology implements TopologySource {
                 .setParent(parent)
                 .setFirstSlot(first));
         next.getPartitionsBuilder(parent).setLastSlot(first - 1);
-        next.getTablesBuilder(0).setSharded(true).setPartitions(child + 1);
+        next.getTablesBuilder(0)
+                .setSharded(true)
+                .setPartitions(child + 1)
+                .setCoordinator(coordinatorLike(next.getPartitions(0)));
         publish(next.build());
     }
 
@@ -82,7 +87,18 @@ public final class FakeTopology implements TopologySource {
                     .addReplicas(Replica.newBuilder().setNode("n2").setRole(Role.ROLE_SECONDARY))
                     .addReplicas(Replica.newBuilder().setNode("n1").setRole(Role.ROLE_PRIMARY)));
         }
+        if (partitions > 1) {
+            topology.getTablesBuilder(0).setCoordinator(coordinatorLike(topology.getPartitions(0)));
+        }
         return topology.build();
+    }
+
+    private static Partition coordinatorLike(Partition partition) {
+        return partition.toBuilder()
+                .setPartition(PartitionId.COORDINATOR)
+                .clearFirstSlot()
+                .clearLastSlot()
+                .build();
     }
 
     /** The table "t", whose partition 1 has the slots up to 999 and its primary on n2. Partition 0 has the others. */

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * the replies that the release itself has given, which are in {@code replies.txt}.
  *
  * <p>A directory whose cluster version is no longer supported must be rejected. Its data must still be readable from
- * {@code finalized-data.zip}, in which the next release has finalized the upgrade.
+ * {@code finalized-data.zip}, in which later releases have finalized their upgrades: a cluster keeps the rows that it has inherited.
  */
 @Tag("slow")
 @Timeout(300)
@@ -234,14 +234,7 @@ class DataFixturesTest {
             run(dir, node, "-t ordered set added afterwards");
             run(dir, node, "backup create " + backup);
 
-            if (isBeforeVersion3(release)) {
-                assertThat(fingerprintsInNewBackup(node, "before"))
-                        .as("a node of 0.2.0 would reject a position with a fingerprint")
-                        .containsOnly(Fingerprint.UNKNOWN);
-                run(dir, node, "upgrade finalize --yes");
-            }
-            run(dir, node, "-t ordered set added afterwards");
-            assertThat(fingerprintsInNewBackup(node, "after")).isNotEmpty().doesNotContain(Fingerprint.UNKNOWN);
+            assertThat(fingerprintsInNewBackup(node, "new")).isNotEmpty().doesNotContain(Fingerprint.UNKNOWN);
         }
         try (var repository = BackupRepository.in(backup)) {
             assertThat(repository.catalog().backups()).hasSize(4).last().matches(last -> !last.holdsAllData());
@@ -264,16 +257,16 @@ class DataFixturesTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aDirectoryOfClusterVersionOneIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
-        Path data = unzip(ReleaseFixtures.of("0.1.0").resolve("data.zip"), dir.resolve("data"));
+    void aDirectoryOfClusterVersionTwoIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
+        Path data = unzip(ReleaseFixtures.of("0.2.0").resolve("data.zip"), dir.resolve("data"));
         if (!hasVersionFile) {
             Files.delete(data.resolve("cluster-version"));
         }
         var before = contentOf(data);
         assertThatThrownBy(() -> start(dir, data).close())
                 .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("has cluster version 1")
-                .hasMessageContaining("Finalize the upgrade with release 0.2.0 first");
+                .hasMessageContaining("has cluster version 2")
+                .hasMessageContaining("Finalize the upgrade with release 0.3.0 first");
         assertThat(contentOf(data)).isEqualTo(before);
     }
 

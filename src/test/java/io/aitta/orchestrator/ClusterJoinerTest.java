@@ -144,14 +144,14 @@ class ClusterJoinerTest {
     }
 
     @Test
-    void aNewNodeDoesNotJoinAClusterOfVersionOne() {
+    void aNewNodeDoesNotJoinAClusterOfAnUnsupportedVersion() {
         var joiner = start(List.of("127.0.0.1:2"), Optional.empty());
         joiner.tell(new ClusterJoiner.Greeting(
-                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 1, 2, true, List.of(), false));
+                new Announcement(N2, "127.0.0.1:2", "old", "", 3, "", 1, 0), false, 2, 2, 3, true, List.of(), false));
         assertThat(rejected)
                 .succeedsWithin(TIMEOUT)
                 .asString()
-                .contains("too new for the cluster, which has cluster version 1", "with release 0.2.0 first");
+                .contains("too new for the cluster, which has cluster version 2", "with release 0.3.0 first");
         assertThat(found).isNotDone();
     }
 

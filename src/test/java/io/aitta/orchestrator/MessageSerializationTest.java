@@ -87,7 +87,8 @@ class MessageSerializationTest {
         var held = new FailoverAgent.Held(new PartitionId("t", 1, 2), end);
         survives(new FailoverAgent.GetHoldings(
                 5, 1_000, KIT.<FailoverAgent.Holdings>createTestProbe().getRef()));
-        survives(new FailoverAgent.Holdings(true, List.of(held), topology, "c", false, null));
+        survives(new FailoverAgent.Holdings(
+                true, List.of(held), topology, "c", false, new FailoverAgent.Directory("", "")));
         survives(new FailoverAgent.Holdings(
                 false, List.of(), topology, "", true, new FailoverAgent.Directory("i", "c")));
         survives(new FailoverAgent.Adopt(

@@ -66,9 +66,6 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
                 .map(Partition::getLoad)
                 .filter(PartitionLoad::hasHotSlot)
                 .forEach(load -> status.addHotSlots(load.getHotSlot()));
-        status.setCrossSlotRequests(loads.values().stream()
-                .mapToLong(load -> load.getCrossSlotRequestsOrDefault(name, 0))
-                .sum());
         status.setWithoutPrimary((int) own.stream()
                 .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());

@@ -3,7 +3,6 @@ package io.aitta.api.admin;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.common.Feature;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
@@ -29,10 +28,7 @@ final class SplitGuard {
     static CompletionStage<Void> requireNoIndex(
             PartitionAccess access, Topology topology, SplitTableRequest request, Call call) {
         var partitions = topology.partitionsOf(request.getName());
-        if (partitions.size() != 1
-                || request.getCancel()
-                || request.getPartitions() < 2
-                || !Feature.SEARCH.isEnabledAt(topology.clusterVersion())) {
+        if (partitions.size() != 1 || request.getCancel() || request.getPartitions() < 2) {
             return CompletableFuture.completedFuture(null);
         }
         var list = GetOperation.newBuilder()

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.KeySlots;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -145,14 +146,14 @@ public record RedisCalls(
                 .setTable(table.redisSettings(checks.limits()))
                 .build();
         var message = Operation.newBuilder().setRedis(redis);
-        if (DataCommands.usesAnySlot(invocation) && table.hasTransactionsAcrossPartitions()) {
+        if (DataCommands.usesAnySlot(invocation)) {
             // The coordinator then locks all partitions before it runs the command.
             message.setSlots(SlotRanges.encode(SlotRange.ALL));
         }
         byte[] operation = checks.requireFits(Operations.encode(message, RequestValidator.stamp(header, 0)));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
-        var slots = routing.slotRule().slotsOf(table, keys, List.of(invocation));
+        var slots = KeySlots.of(keys, List.of(invocation));
         var target = new Target(routing, table, slots, header.getEpoch());
         call.context().setKey(target.partition(), null);
         call.context().setSlots(slots);

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.KeySlots;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -28,7 +29,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var header = write.header(request);
         TableRoutes table = validator.writable(write.table(request), header, routing.now());
         write.check(request, new Checks(validator, table));
-        var slots = routing.slotRule().slotsOf(table, write.keys(request), List.of());
+        var slots = KeySlots.of(write.keys(request), List.of());
         var operation = write.operation(request).setTable(validator.settings(table));
         var target = new Target(routing, table, slots, header.getEpoch());
         return new PartitionRequest.Write<R>(

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.api.SlotRule;
+import io.aitta.api.KeySlots;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.DataCommand;
@@ -23,9 +23,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Plans a {@link DataCommand}, using only the properties with which it is registered. A command becomes one atomic
- * {@link Step}, with two exceptions. A client that reads from replicas gets a step for each key of an MGET over several
- * partitions. And while a sharded table has the rule of release 0.2.0 ({@link SlotRule}), a command such as MSET becomes a
- * step for each key, and a command on the whole table a step for each partition. Each instance serves one request.
+ * {@link Step}, except that a client that reads from replicas gets a step for each key of an MGET over several
+ * partitions. Each instance serves one request.
  */
 public final class CommandPlanner {
 
@@ -87,16 +86,13 @@ public final class CommandPlanner {
     }
 
     public List<Step> steps() {
-        if (command.keys() == Keys.TABLE && !request.table().hasTransactionsAcrossPartitions()) {
-            return Step.forPartitions(request.table(), SlotRange.ALL, requestOf(whole));
-        }
         var keys = Lists.transform(command.keyPositions(whole), whole::getArguments);
         boolean isDivisible = command.split() != DataCommand.Split.NEVER;
-        var slots = request.services.routing().slotRule().find(request.table(), keys, List.of(whole));
-        if (isDivisible && (slots.isEmpty() || readsReplicasOfSeveralPartitions(slots.get()))) {
+        var slots = KeySlots.of(keys, List.of(whole));
+        if (isDivisible && readsReplicasOfSeveralPartitions(slots)) {
             return byKey();
         }
-        var step = step(slots.orElseThrow(Request::crossSlot), whole);
+        var step = step(slots, whole);
         if (!isDivisible || !step.isRead()) {
             request.requireRequestFits(whole);
         }
@@ -111,18 +107,16 @@ public final class CommandPlanner {
                 && request.table().idOf(slots).isCoordinator();
     }
 
-    /** Divides the command into one step for each key, with that key's own arguments, such as its value in MSET. */
+    /** Divides the command into one step for each key. */
     List<Step> byKey() {
         var arguments = whole.getArgumentsList();
         return command.keyPositions(whole).stream()
-                .map(key -> step(
-                        slotAt(key),
-                        command.with(arguments.subList(key, key + command.keys().step()))))
+                .map(key -> step(slotAt(key), command.with(arguments.subList(key, key + 1))))
                 .toList();
     }
 
     private SlotRange slotAt(int keyPosition) {
-        return SlotRange.of(SlotRule.slotOf(whole.getArguments(keyPosition)));
+        return SlotRange.of(KeySlots.slotOf(whole.getArguments(keyPosition)));
     }
 
     private RedisRequest requestOf(RedisCommand part) {

@@ -105,7 +105,7 @@ public final class ConnectionCommands {
             properties.put("mode", replication.mode());
             properties.put("role", replication.isReplica(request.services.node().self()) ? "replica" : "master");
         }
-        properties.put("modules", client.isOnSentinelPort ? List.of() : Modules.list(request));
+        properties.put("modules", client.isOnSentinelPort ? List.of() : Modules.list());
         return Reply.of(properties);
     }
 

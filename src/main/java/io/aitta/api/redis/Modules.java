@@ -1,8 +1,6 @@
 package io.aitta.api.redis;
 
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.RedisException;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,20 +20,11 @@ public final class Modules {
             throw new RedisException("ERR Aitta cannot load modules; only MODULE LIST is supported");
         }
         request.requireSize(2);
-        return Reply.of(list(request));
+        return Reply.of(list());
     }
 
-    /** The modules whose commands the cluster version enables. */
-    static List<Map<String, Object>> list(Request request) {
-        int clusterVersion = request.routes().topology().getClusterVersion();
-        var modules = new ArrayList<Map<String, Object>>();
-        if (Feature.SEARCH.isEnabledAt(clusterVersion)) {
-            modules.add(describe("search", SEARCH_VERSION));
-        }
-        if (Feature.JSON.isEnabledAt(clusterVersion)) {
-            modules.add(describe("ReJSON", JSON_VERSION));
-        }
-        return modules;
+    static List<Map<String, Object>> list() {
+        return List.of(describe("search", SEARCH_VERSION), describe("ReJSON", JSON_VERSION));
     }
 
     private static Map<String, Object> describe(String name, int version) {

@@ -53,10 +53,8 @@ public final class Step {
 
     /** The partition that owns the {@link #slots}, or else the table's coordinator. */
     final PartitionId partition;
-    /** See {@link io.aitta.api.SlotRule#find}. */
+    /** See {@link io.aitta.api.KeySlots#of}. */
     private final SlotRange slots;
-    /** Whether the step is for all keys of the {@link #slots}, and may be divided if they belong to several partitions. */
-    private final boolean isDivisible;
 
     final RedisRequest request;
 
@@ -75,24 +73,14 @@ public final class Step {
     ApiException error;
 
     /**
-     * The log positions at which this write was applied; empty for a read. After a split, they may be in other
-     * partitions than the planned {@link #partition}.
+     * The log position at which this write was applied; empty for a read. After a split, it may be in another
+     * partition than the planned {@link #partition}.
      */
     List<LogPosition> written = List.of();
 
     public Step(TableRoutes table, SlotRange slots, RedisRequest request, @Nullable GetOperation read) {
-        this(table, slots, false, request, read);
-    }
-
-    private Step(
-            TableRoutes table,
-            SlotRange slots,
-            boolean isDivisible,
-            RedisRequest request,
-            @Nullable GetOperation read) {
         this.table = table;
         this.slots = slots;
-        this.isDivisible = isDivisible;
         this.partition = table.idOf(slots);
         this.request = request;
         this.read = read;
@@ -125,16 +113,6 @@ public final class Step {
         return written;
     }
 
-    /**
-     * Returns one step for each partition that owns any of the slots. Each step writes to all keys of its partition.
-     */
-    static List<Step> forPartitions(TableRoutes table, SlotRange slots, RedisRequest request) {
-        return table.partitionsIn(slots)
-                .mapToObj(table::slotsOf)
-                .map(owned -> new Step(table, owned, true, request, null))
-                .toList();
-    }
-
     /** Stores what the metrics and the slow log need to know of a command that consists of this step. */
     void describeIn(RequestContext context) {
         context.setKey(partition, null);
@@ -145,9 +123,6 @@ public final class Step {
     Write write() {
         var operation =
                 Operation.newBuilder().setRedis(request).setPacksReply(read != null && read.getMaxReplyBytes() > 0);
-        if (isDivisible) {
-            return Write.toAllKeys(partition, slots, Operations.encode(operation, null));
-        }
         if (slots.equals(SlotRange.ALL) && isForWholeTable()) {
             // A partition that has split meanwhile must reject the step, instead of running it over its own keys only.
             operation.setSlots(SlotRanges.encode(slots));
@@ -178,32 +153,20 @@ public final class Step {
 
     synchronized void onWriteResponse(Response response) {
         if (response.reply() instanceof WriteReply.Done done) {
-            if (!isDivisible) {
-                run.context().setResponder(response.partition());
-            }
-            var position = new LogPosition(response.partition(), done.index());
-            written = written.isEmpty()
-                    ? List.of(position)
-                    : Stream.concat(written.stream(), Stream.of(position)).toList();
+            run.context().setResponder(response.partition());
+            written = List.of(new LogPosition(response.partition(), done.index()));
         }
         onWriteReply(response.reply());
     }
 
-    /**
-     * Stores the reply to a write. A write to all keys, such as FLUSHDB, gets several replies if its partition has
-     * split. If some of them succeed and others fail, the step's outcome is unknown.
-     */
     synchronized void onWriteReply(WriteReply reply) {
         run.context().setStages(reply);
         if (reply instanceof WriteReply.Done done) {
             outcome = done.decode();
-        } else if (reply instanceof Rejection rejection && error == null) {
+        } else if (reply instanceof Rejection rejection) {
             error = ApiException.of(rejection);
         } else if (reply instanceof WriteReply.Unknown unknown) {
             error = ApiException.outcomeUnknown(unknown.message(), false);
-        }
-        if (error != null && outcome != null && !error.isOutcomeUnknown()) {
-            error = ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false);
         }
     }
 

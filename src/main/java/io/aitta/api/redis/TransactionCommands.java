@@ -1,12 +1,11 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.api.KeySlots;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.SlotRule;
 import io.aitta.api.redis.Client.Watched;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
-import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -187,7 +186,7 @@ public final class TransactionCommands {
 
         private final Request exec;
         private final List<Request> commands;
-        private final SlotRule slotRule;
+
         /** The table of all keys; null until the first one is known. */
         private @Nullable TableRoutes table;
 
@@ -196,7 +195,7 @@ public final class TransactionCommands {
         Transaction(Request exec, List<Request> commands, Map<Watched, WatchedKey> watched) {
             this.exec = exec;
             this.commands = commands;
-            slotRule = exec.services.routing().slotRule();
+
             commands.forEach(command -> parts.add(part(command)));
             commandsByTable.forEach(exec.services.permissions()::takeQuota);
             watched.forEach((key, state) -> {
@@ -240,10 +239,6 @@ public final class TransactionCommands {
             table = other;
         }
 
-        private SlotRange slotsIn(TableRoutes routes) {
-            return slotRule.find(routes, keys, operation.getCommandsList()).orElseThrow(Request::crossSlot);
-        }
-
         private Plan part(Request command) {
             Plan plan;
             try {
@@ -271,10 +266,7 @@ public final class TransactionCommands {
                 return plan;
             }
             if (!(plan instanceof Plan.Keyed keyed)
-                    || command.command.keys() == Keys.TABLE
-                            && (keyed.steps().size() > 1
-                                    || command.table().isSharded()
-                                            && !command.table().hasTransactionsAcrossPartitions())) {
+                    || command.command.keys() == Keys.TABLE && keyed.steps().size() > 1) {
                 throw RedisException.limit("'" + command.command.name() + "' is not possible within a transaction");
             }
             if (changesTracking && command.command.right() == Command.Right.READ) {
@@ -315,7 +307,9 @@ public final class TransactionCommands {
         Plan plan() {
             var request = Scripts.deduplicate(operation).build();
             exec.requireRequestFits(request);
-            var steps = table == null ? List.<Step>of() : List.of(new Step(table, slotsIn(table), request, null));
+            var steps = table == null
+                    ? List.<Step>of()
+                    : List.of(new Step(table, KeySlots.of(keys, operation.getCommandsList()), request, null));
             return new Plan.Keyed(steps, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {

@@ -48,8 +48,8 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         checkCursor(request);
         checkKey(request);
         return Source.unfoldResourceAsync(
-                () -> CompletableFuture.completedFuture(new PartitionReader(
-                        partitions, id, request, table.clusterVersion(), call.clientVersion(), call.remainingNanos())),
+                () -> CompletableFuture.completedFuture(
+                        new PartitionReader(partitions, id, request, call.clientVersion(), call.remainingNanos())),
                 PartitionReader::next,
                 reading -> {
                     reading.close();

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.common.Feature;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -49,15 +48,16 @@ final class PartitionReader {
 
     private static final int RECORD_ROWS = 8_192;
 
+    /** A client names at least this cluster version to say that it keeps transactions whole: see backup.proto. */
+    private static final int FIRST_VERSION_WITH_TURNS = 3;
+
     private final PartitionAccess partitions;
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
     private final Selection selection;
-    /** A node of release 0.2.0 would reject the client's next request if its position had a fingerprint. */
-    private final boolean sendsFingerprints;
 
     /** Whether the read must still wait for transactions across partitions. */
-    private boolean needsBarrier;
+    private boolean needsBarrier = true;
 
     /** Whether the client may store a part of a transaction across partitions, because it does not know turns. */
     private final boolean ignoresTurns;
@@ -108,7 +108,6 @@ final class PartitionReader {
             PartitionAccess partitions,
             PartitionId partition,
             ReadPartitionRequest request,
-            int clusterVersion,
             int clientVersion,
             long recordNanos) {
         this.partitions = partitions;
@@ -118,11 +117,8 @@ final class PartitionReader {
         this.selection = key.isEmpty()
                 ? Selection.of(KeySpan.ALL)
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
-        this.sendsFingerprints = Feature.POSITION_FINGERPRINTS.isEnabledAt(clusterVersion);
         this.isOfOneKey = !key.isEmpty();
-        this.needsBarrier = Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clusterVersion);
-        this.ignoresTurns =
-                needsBarrier && !isOfOneKey && !Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clientVersion);
+        this.ignoresTurns = !isOfOneKey && clientVersion < FIRST_VERSION_WITH_TURNS;
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -298,9 +294,6 @@ final class PartitionReader {
 
     /** The fingerprint at the index up to which changes were sent. */
     private CompletionStage<Long> fingerprintOfSent() {
-        if (!sendsFingerprints) {
-            return CompletableFuture.completedFuture(Fingerprint.UNKNOWN);
-        }
         if (newestSent != null) {
             boolean isInWindow = index - newestSent.index() < Fingerprint.WINDOW;
             return CompletableFuture.completedFuture(isInWindow ? fingerprintOf(newestSent) : Fingerprint.NO_CHANGE);
@@ -405,7 +398,7 @@ final class PartitionReader {
     }
 
     private CompletionStage<Void> addFingerprint(ScanReply.Page page) {
-        return isOfOneKey || !sendsFingerprints
+        return isOfOneKey
                 ? CompletableFuture.completedFuture(null)
                 : fingerprintAt(page.index())
                         .thenAccept(found -> position =

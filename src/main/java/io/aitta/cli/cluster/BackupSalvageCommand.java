@@ -97,12 +97,6 @@ final class BackupSalvageCommand extends CliCommand {
             return tables.indexes(table);
         }
 
-        /** The stored topology may lack the cluster version, and reading the rows costs nothing. */
-        @Override
-        public List<List<String>> indexesIfPossible(Topology topology, Table table) {
-            return table.getPartitions() == 1 ? indexes(table) : List.of();
-        }
-
         @Override
         public Instant now() {
             return tables.newestWrite();

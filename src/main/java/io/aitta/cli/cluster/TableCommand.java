@@ -10,7 +10,6 @@ import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Text;
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -18,16 +17,12 @@ import io.aitta.proto.v1.CreateTableResponse;
 import io.aitta.proto.v1.DescribeTableResponse;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
-import io.aitta.proto.v1.GetInfoRequest;
-import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
-import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
-import io.aitta.proto.v1.TableStatus;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -191,31 +186,11 @@ final class TableCommand extends CommandGroup {
             if (before.getSharded()) {
                 return;
             }
-            var info =
-                    admin().getInfo(GetInfoRequest.newBuilder().setTable(table).build());
             RedisMode mode = (changed.hasRedisMode() ? changed : before.getOptions()).getRedisMode();
-            if (!Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(info.getClusterVersion())) {
-                confirmSlotRule(info);
-            } else if (!yes && mode != RedisMode.REDIS_MODE_CLUSTER && mode != RedisMode.REDIS_MODE_STANDALONE) {
+            if (!yes && mode != RedisMode.REDIS_MODE_CLUSTER && mode != RedisMode.REDIS_MODE_STANDALONE) {
                 warn("table " + table + " would become a Redis Cluster. 'aitta table split' adds partitions without"
                         + " changing what clients see");
                 confirm("Redis clients that use Sentinel may stop working.", table, "--yes");
-            }
-        }
-
-        /** Until the upgrade from release 0.2.0 is finalized, a sharded table is atomic only for keys of one slot. */
-        private void confirmSlotRule(GetInfoResponse info) {
-            long requests = info.getTablesList().stream()
-                    .mapToLong(TableStatus::getCrossSlotRequests)
-                    .sum();
-            List<String> silent = info.getNodesList().stream()
-                    .filter(node -> !node.getResponded())
-                    .map(NodeStatus::getNode)
-                    .toList();
-            warn("table " + table + " served " + requests + " cross-slot atomic requests in the last hour"
-                    + (silent.isEmpty() ? "" : "; no response from " + String.join(", ", silent)));
-            if (!yes && (requests > 0 || !silent.isEmpty())) {
-                confirm("The table would reject such requests until the upgrade is finalized.", table, "--yes");
             }
         }
     }

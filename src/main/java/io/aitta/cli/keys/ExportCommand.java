@@ -17,7 +17,6 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
-import io.aitta.common.Feature;
 import io.aitta.config.Directories;
 import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.ErrorReason;
@@ -147,9 +146,8 @@ final class ExportCommand extends CliCommand {
             return false;
         }
         var topology = TransferMixin.topologyOf(this);
-        return Feature.SEARCH.isEnabledAt(topology.getClusterVersion())
-                && topology.getTablesList().stream()
-                        .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
+        return topology.getTablesList().stream()
+                .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
     }
 
     /** A file has only keys. That is also all that --prefix and --tag ask for. */

@@ -14,7 +14,6 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
-import io.aitta.common.Feature;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Table;
@@ -232,8 +231,6 @@ final class ImportCommand extends CliCommand {
     private record Detached(List<String> tables) {}
 
     private final class FromRedis implements LiveImport.Target {
-        private boolean hasTransactions;
-
         private final RedisAddress address;
         private final Path file;
         private long bytes;
@@ -380,20 +377,6 @@ final class ImportCommand extends CliCommand {
                     ? timeoutOption().orElse(LiveImport.TIMEOUT)
                     : settings().timeout();
             return client().table(table).withDeadline(timeout);
-        }
-
-        @Override
-        public boolean isSharded(String table) {
-            return find(table).filter(Table::getSharded).isPresent();
-        }
-
-        @Override
-        public boolean hasTransactionsAcrossPartitions() {
-            // A cluster version never goes back.
-            hasTransactions = hasTransactions
-                    || Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(
-                            TransferMixin.topologyOf(ImportCommand.this).getClusterVersion());
-            return hasTransactions;
         }
 
         private Optional<Table> find(String table) {

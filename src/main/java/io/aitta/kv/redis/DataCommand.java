@@ -35,9 +35,7 @@ public final class DataCommand {
     }
 
     /**
-     * How a command is divided if it cannot run as a whole, or need not: before the upgrade to transactions across
-     * partitions is finalized, and for a read from replicas (READONLY). Each part gets one key and the
-     * arguments up to the next key: {@code MSET a 1 b 2} becomes {@code MSET a 1} and {@code MSET b 2}.
+     * How a read from replicas (READONLY) is divided: {@code MGET a b} becomes {@code MGET a} and {@code MGET b}.
      * {@link Replies#merge} combines the replies.
      */
     public enum Split {
@@ -159,7 +157,7 @@ public final class DataCommand {
      * their encoding, but those of JSON commands differ in content.
      */
     public RedisCommand inProtocol(RedisCommand command, boolean isResp3) {
-        return isResp3 && feature == Feature.JSON
+        return isResp3 && name.startsWith("json.")
                 ? command.toBuilder().setResp3(true).build()
                 : command;
     }

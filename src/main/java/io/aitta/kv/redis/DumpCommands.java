@@ -7,7 +7,6 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rdb.Rdb;
@@ -205,9 +204,6 @@ public final class DumpCommands {
     }
 
     private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
-        if (type == ValueType.VALUE_TYPE_JSON) {
-            RedisException.requireEnabled(Feature.JSON, call.table().getClusterVersion(), ValueTypes.name(type));
-        }
         elements.forEach(element -> checkSizes(call, type, element));
         try {
             ElementCodec.load(rows, type, elements, KeyspaceEvent.RESTORE);

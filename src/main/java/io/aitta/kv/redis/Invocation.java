@@ -1,7 +1,6 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
@@ -73,14 +72,6 @@ public final class Invocation extends Arguments {
 
     public TableSettings table() {
         return table;
-    }
-
-    /**
-     * Whether all keys that the command uses must have one slot. That is the rule for a sharded table until the upgrade
-     * to transactions across partitions is finalized.
-     */
-    public boolean needsOneSlot() {
-        return table.getSharded() && !Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(table.getClusterVersion());
     }
 
     /** The time to live of a new key if the command specifies none, in milliseconds; 0 if such keys never expire. */

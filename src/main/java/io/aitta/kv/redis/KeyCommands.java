@@ -31,7 +31,7 @@ public final class KeyCommands {
 
     public static void register(Registry registry) {
         registry.add("copy", -3, GROW, Keys.TWO, KeyCommands::copy);
-        registry.add("del", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
+        registry.add("del", -2, SHRINK, Keys.ALL, KeyCommands::delete);
         registry.add("exists", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);
         registry.add("expire", -3, SHRINK, Keys.ONE, call -> expire(call, 1000, true));
         registry.add("expireat", -3, SHRINK, Keys.ONE, call -> expire(call, 1000, false));
@@ -50,7 +50,7 @@ public final class KeyCommands {
         registry.add("touch", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);
         registry.add("ttl", 2, READ, Keys.ONE, call -> expiry(call, 1000, true));
         registry.add("type", 2, READ, Keys.ONE, KeyCommands::type);
-        registry.add("unlink", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
+        registry.add("unlink", -2, SHRINK, Keys.ALL, KeyCommands::delete);
         registry.add("watch", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::versions);
     }
 

@@ -10,14 +10,13 @@ import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /**
- * KEYS, SCAN and DBSIZE as atomic operations: in a script, over the keys that the script may access, and at the
+ * KEYS, SCAN and DBSIZE as atomic operations: in a script, and at the
  * coordinator, over all partitions. A cursor is the number of the next bucket to scan. Otherwise the Redis port serves
  * these commands from snapshots, which delay no write.
  */
-public record KeyScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable checkLimits, int maxBytes) {
+public record KeyScan(KeySpace keys, Runnable checkLimits, int maxBytes) {
 
     public static void register(Registry registry) {
         registry.add(
@@ -25,7 +24,7 @@ public record KeyScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnabl
                 2,
                 DataCommand.Access.READ,
                 Keys.TABLE,
-                call -> keys -> new KeyScan(keys, key -> true, keys::checkTime, call.maxBytes()).all(call));
+                call -> keys -> new KeyScan(keys, keys::checkTime, call.maxBytes()).all(call));
         registry.add("dbsize", 1, DataCommand.Access.READ, Keys.TABLE, call -> KeyScan::count);
     }
 
@@ -67,8 +66,7 @@ public record KeyScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnabl
                 checkLimits.run();
                 examined[0]++;
                 String type = ValueTypes.name(ValueTypes.of(value));
-                if (isAccessible.test(key)
-                        && options.pattern().orElse(Glob.ALL).matches(key.toByteArray(), checkLimits)
+                if (options.pattern().orElse(Glob.ALL).matches(key.toByteArray(), checkLimits)
                         && options.type().orElse(type).equalsIgnoreCase(type)) {
                     found.add(key);
                     bytes[0] += key.size() + Replies.ELEMENT_BYTES;

@@ -100,7 +100,7 @@ public final class PeerCodec {
                 .setFsyncMillis(heartbeat.fsyncMillis());
         heartbeat.reachable().forEach(node -> record.addReachable(node.value()));
         heartbeat.fault().ifPresent(fault -> {
-            // Release 0.2.0 does not know the kind STOPPING, and 0.3.0 does not know REPLICA_STUCK.
+            // Release 0.3.0 sends STOPPING in this way too, and does not know REPLICA_STUCK.
             boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
             var kind = isStopping || !fault.stuck().isEmpty() ? Fault.Kind.REJOINING : fault.kind();
             record.setFaultKind(kind.name()).setFaultMessage(fault.message()).setIsStopping(isStopping);

@@ -76,7 +76,7 @@ public final class RoundTrips {
 
     private final Map<NodeId, Peer> peers = new ConcurrentHashMap<>();
 
-    /** Records the arrival of a batch. Batches of release 0.2.0 have no times, and are ignored. */
+    /** Records the arrival of a batch. A batch without a time is ignored. */
     public void heard(MessageBatch batch, long nowNanos) {
         if (batch.sentNanos() != 0) {
             peers.computeIfAbsent(batch.from(), node -> new Peer(batch.sentNanos() - nowNanos))

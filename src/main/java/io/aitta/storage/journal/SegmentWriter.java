@@ -26,6 +26,7 @@ import org.slf4j.LoggerFactory;
  * to join it, and is never rejected because of a long queue: a replica would treat that as a failure of the journal.
  *
  * <p>A future succeeds only after its write is durable. If a commit fails, all writes fail until the log is repaired.
+ * After a broken invariant, they fail until the node is restarted.
  * Futures complete on this thread, so their callbacks must not block.
  */
 final class SegmentWriter implements AutoCloseable {

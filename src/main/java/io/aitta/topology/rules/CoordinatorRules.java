@@ -1,6 +1,5 @@
 package io.aitta.topology.rules;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.topology.Move;
@@ -28,10 +27,9 @@ final class CoordinatorRules {
      *
      * @param voters chooses the coordinator's nodes; called only if a coordinator is added
      */
-    static void addIfDue(TopologyBuilder next, TableInfo table, int clusterVersion, Supplier<List<NodeId>> voters) {
-        if (table.partitions() > 1
-                && Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(clusterVersion)
-                && !next.hasCoordinator(table)) {
+    static void addIfDue(TopologyBuilder next, TableInfo table, Supplier<List<NodeId>> voters) {
+        if (table.partitions() > 1 && !next.hasCoordinator(table)) {
+
             next.addCoordinator(table, voters.get()).describe("table '%s' got its coordinator", table.name());
         }
     }

@@ -11,7 +11,6 @@ import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.topology.NodeInfo;
-import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
 import io.aitta.topology.TopologyCommand;
@@ -220,10 +219,7 @@ final class NodeRules {
             return next;
         }
         next.setClusterVersion(version).describe("the upgrade to cluster version %d was finalized", version);
-        for (TableInfo table : topology.tables()) {
-            CoordinatorRules.addIfDue(
-                    next, table, version, () -> CoordinatorRules.place(next.preview(), table, now.up()));
-        }
+
         return next;
     }
 

@@ -2,7 +2,6 @@ package io.aitta.topology.rules;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.ErrorReason;
@@ -46,11 +45,7 @@ final class SplitRules {
                         + Integer.toUnsignedString(split.getPartitions()));
         TableInfo table = Validation.table(topology, name);
         int wanted = split.getCancel() ? table.partitions() : split.getPartitions();
-        Validation.rejectIf(
-                !table.isSharded() && !Feature.CROSS_PARTITION_TRANSACTIONS.isEnabledAt(topology.clusterVersion()),
-                ErrorReason.UPGRADE_NOT_FINALIZED,
-                Feature.CROSS_PARTITION_TRANSACTIONS.notEnabled(
-                        "table '" + name + "' allows transactions on any keys, so splitting it"));
+
         Validation.rejectIf(
                 wanted < table.partitions(),
                 ErrorReason.BAD_PARTITIONS,
@@ -95,7 +90,7 @@ final class SplitRules {
                                         child.slots().first(),
                                         child.slots().last());
                         // The parent's group has just been audited, and a majority of its voters is up.
-                        CoordinatorRules.addIfDue(next, table, topology.clusterVersion(), child::voters);
+                        CoordinatorRules.addIfDue(next, table, child::voters);
                     });
         }
         return next;

@@ -3,7 +3,6 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Descriptions.count;
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -63,9 +62,7 @@ final class TableRules {
                 "partitions",
                 Integer.toUnsignedString(partitions) + " partitions: a table has 1 to " + TopologyState.MAX_PARTITIONS
                         + "; leave it out to start with one");
-        if (create.getSinglePartition() && partitions > 1) {
-            Validation.requireFeature(topology, Feature.CROSS_PARTITION_TRANSACTIONS, "partitions");
-        }
+
         if (create.hasReplicas()) {
             checkReplicas("replicas", create.getReplicas(), 1, "; leave it out for the cluster's default");
         }
@@ -94,11 +91,7 @@ final class TableRules {
 
         var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
         TableInfo created = table;
-        CoordinatorRules.addIfDue(
-                next,
-                created,
-                topology.clusterVersion(),
-                () -> CoordinatorRules.place(next.preview(), created, now.up()));
+        CoordinatorRules.addIfDue(next, created, () -> CoordinatorRules.place(next.preview(), created, now.up()));
         // The initial placement ignores the primary zones, so a table that has them must be balanced.
         boolean isDue =
                 isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
@@ -152,7 +145,6 @@ final class TableRules {
         if (alter.getManualSplits()) {
             Validation.rejectField(
                     alter.getSharded(), ErrorReason.BAD_OPTION, "manual_splits", "it is the opposite of sharded");
-            Validation.requireFeature(topology, Feature.CROSS_PARTITION_TRANSACTIONS, "manual_splits");
         }
         Validation.rejectField(
                 alter.getOptions().hasOrderedIndex(),

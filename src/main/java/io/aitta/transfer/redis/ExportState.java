@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *     position only advances
  * @param rows the number of keys and changes that were written
  * @param intactOn the {@linkplain RedisDatabase#checkServer server's stamp} at a time when Redis lacked nothing: at
- *     the start, or before a comparison whose differences were all repaired. Null in a state of release 0.2.0
+ *     the start, or before a comparison whose differences were all repaired. Null if release 0.2.0 has begun the export
  */
 record ExportState(
         String clusterId,

@@ -1,7 +1,6 @@
 package io.aitta.transfer.redis;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.Objects.requireNonNullElse;
 
 import io.aitta.transfer.redis.Shards.Shard;
 import java.io.Closeable;
@@ -43,19 +42,13 @@ final class FollowedPrimary implements Closeable {
     }
 
     /**
-     * What the progress file stores about one primary. Release 0.2.0 wrote none of the last three components, and no
-     * slots for a single server.
+     * What the progress file stores about one primary.
      *
      * @param slots the slots of its {@link Coverage}
      * @param outdated the outdated keys of its {@link Coverage}
      */
     record Progress(
-            @Nullable String slots,
-            String replicationId,
-            Position applied,
-            @Nullable Integer source,
-            @Nullable String node,
-            @Nullable List<String> outdated) {}
+            String slots, String replicationId, Position applied, int source, String node, List<String> outdated) {}
 
     /** The number under which each partition stores its position in this stream. */
     final int source;
@@ -85,17 +78,14 @@ final class FollowedPrimary implements Closeable {
     private long writtenNanos;
     private long deletedNanos;
 
-    /** @param defaultSource the source if the progress names none */
-    FollowedPrimary(ImportHost host, RedisAddress seed, int defaultSource, Progress progress) {
+    FollowedPrimary(ImportHost host, RedisAddress seed, Progress progress) {
         this.host = host;
         address = seed;
-        source = requireNonNullElse(progress.source, defaultSource);
-        node = requireNonNullElse(progress.node, "");
+        source = progress.source;
+        node = progress.node;
         coverage = new Coverage(
-                progress.slots == null ? Coverage.allSlots() : Coverage.parse(progress.slots),
-                requireNonNullElse(progress.outdated, List.<String>of()).stream()
-                        .map(Coverage.Key::decode)
-                        .toList());
+                Coverage.parse(progress.slots),
+                progress.outdated.stream().map(Coverage.Key::decode).toList());
         replicationId = progress.replicationId;
         read = sent = applied = progress.applied;
         reconnectNanos = host.nanos();

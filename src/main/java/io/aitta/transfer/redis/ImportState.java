@@ -64,7 +64,6 @@ final class ImportState implements Closeable {
      *
      * @param partitions by Redis database, the partitions of its table
      * @param finished whether {@code --finish} has applied all changes, so that the tables only remain to be released
-     * @param plan null in a file of release 0.2.0
      */
     record Progress(
             String what,
@@ -73,17 +72,11 @@ final class ImportState implements Closeable {
             Map<Integer, List<FollowedTable.Partition>> partitions,
             long failed,
             boolean finished,
-            @Nullable Plan plan) {
+            Plan plan) {
         /** The same progress for the tables of these databases, with partitions that are yet to be read. */
         Progress withTables(Set<Integer> databases) {
             var unknown = Maps.toMap(databases, database -> List.<FollowedTable.Partition>of());
             return new Progress(what, run, primaries, unknown, failed, finished, plan);
-        }
-
-        Plan planOrDefault() {
-            return plan != null
-                    ? plan
-                    : new Plan(primaries.get(0).slots() != null, 0, primaries.size(), primaries.size() + 1, 0);
         }
     }
 
@@ -136,13 +129,13 @@ final class ImportState implements Closeable {
         what = progress.what;
         run = progress.run;
         failed = progress.failed;
-        var plan = progress.planOrDefault();
+        var plan = progress.plan;
         isCluster = plan.cluster;
         generation = plan.generation;
         ownSource = plan.ownSource;
         nextSource = plan.nextSource;
         otherChanges = plan.otherChanges;
-        progress.primaries.forEach(known -> primaries.add(new FollowedPrimary(host, address, primaries.size(), known)));
+        progress.primaries.forEach(known -> primaries.add(new FollowedPrimary(host, address, known)));
         progress.partitions.forEach((database, partitions) -> tables.put(database, open(database, partitions)));
     }
 
@@ -263,8 +256,9 @@ final class ImportState implements Closeable {
             throw new TransferFailure("an import can follow " + (LiveImportState.MAX_SOURCES - 1)
                     + " shards, including those that have been removed; " + LiveImport.START_AGAIN);
         }
-        var start = new FollowedPrimary.Progress("", replicationId, new Position(offset, 0, 0, 0), null, null, null);
-        var primary = new FollowedPrimary(host, address, nextSource++, start);
+        var start = new FollowedPrimary.Progress(
+                "", replicationId, new Position(offset, 0, 0, 0), nextSource++, "", List.of());
+        var primary = new FollowedPrimary(host, address, start);
         primaries.add(primary);
         return primary;
     }
@@ -305,11 +299,6 @@ final class ImportState implements Closeable {
         var table = tables.get(database);
         if (table == null) {
             table = open(database, List.of());
-            if (!isCluster && target.isSharded(table.name()) && !target.hasTransactionsAcrossPartitions()) {
-                throw new TransferFailure(
-                        "table '" + table.name() + "' is sharded; --follow from a single Redis server"
-                                + " needs transactions across partitions. Finalize the cluster's upgrade, or use a single-partition table");
-            }
             table.claim();
             storeGeneration(table);
             tables.put(database, table);
@@ -336,7 +325,7 @@ final class ImportState implements Closeable {
             @Override
             public boolean isAtomic(int source) {
                 // The import's own writes load a snapshot, which is not atomic anyway.
-                return source != ownSource && target.hasTransactionsAcrossPartitions();
+                return source != ownSource;
             }
 
             @Override

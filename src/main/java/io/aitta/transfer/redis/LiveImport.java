@@ -44,12 +44,6 @@ public final class LiveImport {
         /** Creates the table if it is missing. */
         AittaTable open(String table);
 
-        /** Whether the table, which must exist, is sharded. */
-        boolean isSharded(String table);
-
-        /** Whether the cluster has transactions across partitions, which it has once its upgrade is finalized. */
-        boolean hasTransactionsAcrossPartitions();
-
         /** Reports a key that is missing from the table, or incomplete. */
         void failed(int database, ByteString key, String problem);
 
@@ -201,9 +195,9 @@ public final class LiveImport {
     }
 
     private Progress requireSameImport(Progress progress) {
-        if (progress.primaries() == null || progress.partitions() == null) {
+        if (progress.primaries() == null || progress.partitions() == null || progress.plan() == null) {
             throw new TransferFailure("'" + host.progressFile() + "' is from an import without --follow, or from"
-                    + " release 0.1.0; continue that import as it was started, or delete the file");
+                    + " a release before 0.3.0; continue that import as it was started, or delete the file");
         }
         if (!what().equals(progress.what())) {
             throw new TransferFailure(

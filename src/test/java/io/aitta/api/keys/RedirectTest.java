@@ -11,7 +11,6 @@ import io.aitta.api.OpenServer;
 import io.aitta.api.Requests;
 import io.aitta.api.Routing;
 import io.aitta.common.PartitionId;
-import io.aitta.common.SlotRange;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.Operation;
@@ -19,8 +18,6 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRead;
 import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.ReadConsistency;
-import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -81,19 +78,5 @@ class RedirectTest {
         assertThat(read.toCompletableFuture().join().getHeader().getPositions(0).getPartition())
                 .isEqualTo(1);
         assertThat(partitions.lastLevel).isEqualTo(new ReadLevel.Session(7));
-    }
-
-    @Test
-    void onlyASinglePartitionTableTakesSeveralSlots() {
-        var rule = routing.slotRule();
-        var apart = List.of(utf8("a"), utf8("b"));
-        var together = List.of(utf8("a"), utf8("{a}b"));
-        assertThat(rule.find(routing.now().table("default"), apart)).hasValue(new SlotRange(3_300, 15_495));
-        assertThat(rule.find(routing.now().table("default"), together)).hasValue(SlotRange.of(15_495));
-        var converted = topology.current().toBuilder();
-        converted.getTablesBuilder(0).setSharded(true);
-        topology.publish(converted.build());
-        assertThat(rule.find(routing.now().table("default"), apart)).isEmpty();
-        assertThat(rule.recentCrossSlotRequests()).isEqualTo(Map.of("default", 1L));
     }
 }

@@ -8,9 +8,7 @@ import static io.aitta.api.Requests.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import com.google.rpc.ErrorInfo;
 import io.aitta.api.OpenServer;
-import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.Acknowledgement;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -20,7 +18,6 @@ import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResult;
 import io.grpc.Status.Code;
-import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -130,45 +127,13 @@ class TransactionTest {
     }
 
     @Test
-    void keysOfDifferentSlotsAreRejectedByName() {
-        int ofA = KeyHash.slotOf("a".getBytes());
-        int ofB = KeyHash.slotOf("b\n'".getBytes());
-        assertThat(ofA).isNotEqualTo(ofB);
-        var rejection = rejected(() -> kv.transaction(transaction()
-                        .addCompares(compare("a", hasValue("1")))
-                        .addThenOperations(ofSet("b\n'", "v"))
-                        .addThenOperations(ofGet("b\n'"))
-                        .build()))
-                .with(Code.INVALID_ARGUMENT, "CROSS_SLOT")
-                .saying("'a' is in slot " + ofA, "'b\\x0a\\x27' is in slot " + ofB);
-        assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())
-                .hasSize(5)
-                .containsKey("request_id")
-                .containsAllEntriesOf(Map.of(
-                        "key_0",
-                        "a",
-                        "slot_0",
-                        Integer.toString(ofA),
-                        "key_1",
-                        "b\\x0a\\x27",
-                        "slot_1",
-                        Integer.toString(ofB)));
-        assertThat(open.partitions.writes).isEmpty();
-    }
-
-    @Test
-    void theErrorNamesOnlySomeOfManyKeysOfOtherPartitions() {
-        var request = transaction();
-        for (int i = 0; i < 100; i++) {
-            request.addThenOperations(ofGet(i + "x".repeat(1_000)));
-        }
-        var rejection = rejected(() -> kv.transaction(request.build()))
-                .with(Code.INVALID_ARGUMENT, "CROSS_SLOT")
-                .saying("more");
-        assertThat(rejection.failure().getStatus().getDescription()).hasSizeLessThan(1_000);
-        assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())
-                .as("of eight keys, and the request's own")
-                .hasSize(17);
+    void keysOfDifferentPartitionsGoToTheCoordinator() {
+        kv.transaction(transaction()
+                .addCompares(compare("a", hasValue("1")))
+                .addThenOperations(ofSet("b", "v"))
+                .build());
+        assertThat(open.partitions.writes).singleElement().matches(write -> write.partition()
+                .isCoordinator());
     }
 
     @Test

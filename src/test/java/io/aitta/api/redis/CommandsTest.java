@@ -216,8 +216,6 @@ class CommandsTest {
                 1
                 > RENAMENX {t}a {t}b
                 0
-                > RENAME {t}a b
-                -CROSSSLOT Keys in request don't hash to the same slot
                 > MSETNX {t}c 1 {t}a 2
                 0
                 > EXISTS {t}a {t}a {t}c
@@ -345,10 +343,10 @@ class CommandsTest {
                 OK
                 > DEL {t}h
                 QUEUED
-                > FLUSHDB
+                > RANDOMKEY
                 QUEUED
                 > EXEC
-                -ERR 'flushdb' is not possible within a transaction
+                -ERR 'randomkey' is not possible within a transaction
                 > EXISTS {t}h
                 1
                 """);
@@ -481,7 +479,7 @@ class CommandsTest {
                 > SET b 1
                 QUEUED
                 > EXEC
-                -CROSSSLOT Keys in request don't hash to the same slot
+                [OK, OK]
                 > EXEC
                 -ERR EXEC without MULTI
                 """);

@@ -77,6 +77,7 @@ public final class OpenRedisServer implements AutoCloseable {
             RedisSettings settings,
             SentinelSettings sentinel,
             Duration authenticationTimeout) {
+        partitions.sharesKeys = true;
         topology.publish(first);
         partitions.logs = changes;
         server = RedisServer.open(

@@ -309,8 +309,8 @@ class PermissionsTest {
         client.call("AUTH", WRITER);
         client.call("MULTI");
         client.call("AUTH", READER);
-        client.call("MGET", "a", "b", "c", "d", "e");
-        assertThat((String) client.call("EXEC")).startsWith("-CROSSSLOT");
+        client.call("RANDOMKEY");
+        assertThat((String) client.call("EXEC")).contains("is not possible within a transaction");
         assertThat(client.call("SET", "a", "1")).isEqualTo("OK");
     }
 

@@ -442,9 +442,7 @@ class RedisServerTest {
     @Test
     void aSplitDatabaseWithLargeValuesIsCountedAndListedWithoutItsCoordinator() throws Exception {
         var topology = FakeTopology.of(3, "default", 2).toBuilder();
-        topology.getTablesBuilder(0)
-                .setSharded(false)
-                .setCoordinator(topology.getPartitions(0).toBuilder().setPartition(PartitionId.COORDINATOR));
+        topology.getTablesBuilder(0).setSharded(false);
         var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), false, false);
         try (var node = new OpenRedisServer(topology.build(), PortSecurity.NONE, settings, Duration.ofMinutes(2));
                 var redis = node.client()) {

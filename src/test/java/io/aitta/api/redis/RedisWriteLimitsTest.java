@@ -10,6 +10,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.NodeId;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.common.PartitionId;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.SentinelSettings;
@@ -60,19 +61,18 @@ class RedisWriteLimitsTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aPartlyAppliedCommandIsNotReportedAsRejected(boolean isLost) {
+        open.topology.publish(FakeTopology.of(4, NumberedDatabases.TABLES.get(1), 1).toBuilder()
+                .mergeFrom(FakeTopology.of(4, "default", 16))
+                .build());
+        client.call("SET", "b", "2");
         open.partitions.onWrite = (partition, operation) -> {
-            if (operation
-                    .getRedis()
-                    .getCommands(0)
-                    .getArguments(1)
-                    .toStringUtf8()
-                    .equals("a")) {
+            if (partition.table().equals(NumberedDatabases.TABLES.get(1))) {
                 return respond(AWAY);
             }
             return isLost ? doneButLost(partition, operation) : null;
         };
-        var reply = client.call("MSET", "a", "1", "b", "2");
-        assertThat(client.call("GET", "b")).isEqualTo("2");
+        var reply = client.call("FLUSHALL");
+        assertThat(client.call("GET", "b")).isNull();
         assertThat((String) reply).startsWith("-UNKNOWN");
     }
 

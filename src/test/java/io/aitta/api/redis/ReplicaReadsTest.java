@@ -44,8 +44,6 @@ class ReplicaReadsTest {
 
     @Test
     void waitNeverReturnsTooFewReplicasBeforeItsTimeout() {
-        var next = open.topology.current().toBuilder().setEpoch(5).setClusterVersion(2);
-        open.topology.publish(next.build());
         long guaranteed = (Long) client.call("WAIT", "0", "0");
 
         long begun = System.nanoTime();

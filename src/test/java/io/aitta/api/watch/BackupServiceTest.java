@@ -11,7 +11,6 @@ import io.aitta.api.OpenServer;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.common.NewTables;
-import io.aitta.common.Release;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
@@ -35,7 +34,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -46,19 +44,6 @@ class BackupServiceTest {
 
     private final OpenServer open = new OpenServer();
     private final FakeScans scans = open.partitions.scans;
-
-    @BeforeEach
-    void finalizeTheUpgrade() {
-        setClusterVersion(Release.CURRENT.maxVersion());
-    }
-
-    private void setClusterVersion(int version) {
-        var current = open.topology.current();
-        open.topology.publish(current.toBuilder()
-                .setEpoch(current.getEpoch() + 1)
-                .setClusterVersion(version)
-                .build());
-    }
 
     @AfterEach
     void close() throws Exception {
@@ -311,18 +296,6 @@ class BackupServiceTest {
         assertThat(isWhole(read(position)))
                 .as("the binlog no longer has the change, so the position is believed")
                 .isFalse();
-    }
-
-    /** A node of release 0.2.0 would reject the request that continues from the position. */
-    @Test
-    void aPositionHasNoFingerprintUntilTheUpgradeIsFinalized() {
-        setClusterVersion(2);
-        change(1, 5);
-        var full = read(Optional.empty());
-        assertThat(full.get(full.size() - 1).getEnd().getPosition()).isEqualTo(position(7, 2));
-        var changes = read(Optional.of(position(4, 2)));
-        assertThat(changes.get(0).getBegin().getWhole()).isFalse();
-        assertThat(changes.get(changes.size() - 1).getEnd().getPosition()).isEqualTo(position(7, 2));
     }
 
     @Test

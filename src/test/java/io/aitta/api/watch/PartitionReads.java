@@ -16,7 +16,7 @@ public final class PartitionReads {
     /** @param partitions must respond at once */
     public static List<BackupRecord> all(PartitionAccess partitions, PartitionId id, ReadPartitionRequest request) {
         int version = Release.CURRENT.maxVersion();
-        var reader = new PartitionReader(partitions, id, request, version, version, TimeUnit.HOURS.toNanos(1));
+        var reader = new PartitionReader(partitions, id, request, version, TimeUnit.HOURS.toNanos(1));
         var records = new ArrayList<BackupRecord>();
         do {
             records.add(reader.next().toCompletableFuture().join().orElseThrow());

@@ -193,16 +193,6 @@ class CurrentServersImportTest extends SingleNodeFixture {
         }
 
         @Override
-        public boolean hasTransactionsAcrossPartitions() {
-            return false;
-        }
-
-        @Override
-        public boolean isSharded(String table) {
-            return false;
-        }
-
-        @Override
         public void failed(int database, ByteString key, String problem) {
             throw new AssertionError(key.toStringUtf8() + ": " + problem);
         }

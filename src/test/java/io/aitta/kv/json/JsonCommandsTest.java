@@ -147,14 +147,4 @@ class JsonCommandsTest {
             assertThatThrownBy(() -> JsonPath.parse(path).select(root)).hasMessage("late");
         }
     }
-
-    @Test
-    void noDocumentIsStoredBeforeTheUpgradeIsFinalized() {
-        redis.table.setClusterVersion(2);
-
-        assertThat(Stream.of("json.set k $ 1", "restorepart k 0 ReJSON-RL 0 REPLACE 1 1"))
-                .allSatisfy(
-                        command -> assertThat(redis.call(command)).asString().contains("needs cluster version 3"));
-        assertThat(redis.state.values()).isEmpty();
-    }
 }

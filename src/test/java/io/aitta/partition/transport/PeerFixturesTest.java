@@ -73,7 +73,7 @@ class PeerFixturesTest {
     }
 
     @ParameterizedTest
-    @MethodSource("io.aitta.ReleaseFixtures#all")
+    @MethodSource("io.aitta.ReleaseFixtures#ofPeers")
     void everyMessageIsReadAndWrittenAsBefore(Path release) throws Exception {
         var lines = Files.readAllLines(release.resolve("peer-messages.txt"));
         assertThat(lines).hasSizeGreaterThan(20);
@@ -115,7 +115,7 @@ class PeerFixturesTest {
     }
 
     @ParameterizedTest
-    @MethodSource("io.aitta.ReleaseFixtures#all")
+    @MethodSource("io.aitta.ReleaseFixtures#ofPeers")
     void aPekkoMessageOfANewerReleaseMayHaveMoreProperties(Path release) throws Exception {
         String kind = "io.aitta.orchestrator.OrchestratorReply$Done";
         String line = Files.readAllLines(release.resolve("peer-messages.txt")).stream()
@@ -132,7 +132,7 @@ class PeerFixturesTest {
 
     /** This covers the messages that are plain protobuf: requests, responses, snapshots, reports and the topology. */
     @ParameterizedTest
-    @MethodSource("io.aitta.ReleaseFixtures#all")
+    @MethodSource("io.aitta.ReleaseFixtures#ofPeers")
     void noFieldOfARecordIsRemovedOrChanged(Path release) throws IOException {
         var removed = new ArrayList<>(Files.readAllLines(release.resolve("record-fields.txt")));
         assertThat(removed).isNotEmpty();

@@ -1,9 +1,7 @@
 package io.aitta.topology.rules;
 
-import static io.aitta.topology.rules.AdminRequests.finalizeUpgrade;
 import static io.aitta.topology.rules.AdminRequests.recoverPartition;
 import static io.aitta.topology.rules.AdminRequests.removeNode;
-import static io.aitta.topology.rules.AdminRequests.splitTable;
 import static io.aitta.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
@@ -23,7 +20,6 @@ import io.aitta.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.topology.balancer.Planner;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -52,28 +48,6 @@ class CoordinatorRulesTest {
 
         cluster.accept(AdminRequests.dropTable("most"));
         assertThat(cluster.topology().coordinatorOf("most")).isEmpty();
-    }
-
-    @Test
-    void coordinatorsAndSplitsOfDefaultWaitForTheUpgrade() {
-        Topology old = cluster.topology().toBuilder()
-                .drop("default")
-                .setClusterVersion(2)
-                .build();
-        old = Topologies.after(old, byAdmin(table("sharded", 4).build(), cluster.up()));
-        old = Topologies.after(
-                old, byAdmin(table("default", 1).setSinglePartition(true).build(), cluster.up()));
-        assertThat(old.partitions()).noneMatch(partition -> partition.id().isCoordinator());
-        var split = byAdmin(splitTable("default", OptionalInt.of(8)), cluster.up());
-        assertThat(((Decision.Rejected) TopologyState.decide(old, split))
-                        .rejection()
-                        .reason())
-                .isEqualTo(ErrorReason.UPGRADE_NOT_FINALIZED);
-
-        Topology upgraded = Topologies.after(old, byAdmin(finalizeUpgrade(3), cluster.up()));
-        assertThat(upgraded.coordinatorOf("sharded")).isPresent();
-        assertThat(upgraded.coordinatorOf("default")).isEmpty();
-        assertThat(Topologies.changes(upgraded, split)).containsExactly("table 'default' wants 8 partitions");
     }
 
     @Test

@@ -153,6 +153,7 @@ final class ImportSimulation {
         boolean isCluster = random.nextInt(3) > 0 && !crossesPartitions;
         source = new SimulatedSource(random, isCluster ? 1 + random.nextInt(3) : 1, isCluster);
         source.hasTwins = crossesPartitions;
+        source.dividesTwins = bug == Bug.TRANSACTIONS_ARE_DIVIDED;
         table = new SimulatedTable(isCluster || crossesPartitions);
         Stream.of(Fault.values()).filter(fault -> random.nextBoolean()).forEach(faults::add);
         if (random.nextBoolean()) {
@@ -566,16 +567,6 @@ final class ImportSimulation {
         @Override
         public AittaTable open(String name) {
             throw new AssertionError("the host opens the tables");
-        }
-
-        @Override
-        public boolean hasTransactionsAcrossPartitions() {
-            return source.hasTwins && bug != Bug.TRANSACTIONS_ARE_DIVIDED;
-        }
-
-        @Override
-        public boolean isSharded(String name) {
-            return source.isCluster;
         }
 
         @Override

@@ -42,6 +42,9 @@ final class SimulatedSource {
     /** Whether transactions also increment the {@link #TWINS}. Not in a cluster. */
     boolean hasTwins;
 
+    /** A planted bug: the import gets the increments of the twins as separate writes. */
+    boolean dividesTwins;
+
     /** @param items the one value of a string, or the items of a list */
     record Value(boolean isList, List<String> items, boolean expires) {}
 
@@ -175,10 +178,13 @@ final class SimulatedSource {
                     ownerOf(slotOf(tag)).emit("MULTI");
                     increment(tag + "counter");
                     push(tag + "list");
-                    if (hasTwins) {
+                    if (hasTwins && !dividesTwins) {
                         TWINS.forEach(this::increment);
                     }
                     ownerOf(slotOf(tag)).emit("EXEC");
+                    if (dividesTwins) {
+                        TWINS.forEach(this::increment);
+                    }
                 }
             }
             case 8 -> rename(tag + LARGE, (isCluster ? tag : any(TAGS)) + "copy");

@@ -7,7 +7,6 @@ import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.Step;
-import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.indexes.IndexCommands;
 import io.aitta.kv.redis.RedisException;
@@ -35,7 +34,6 @@ final class SearchCommands {
 
     static Plan search(Request request) {
         var table = request.table();
-        RedisException.requireEnabled(Feature.SEARCH, table.clusterVersion(), request.command.name());
         int maxBytes = request.services.limits().requestBytes();
         if (request.byteCount > maxBytes) {
             throw RedisException.tooLarge("query", maxBytes);

@@ -11,7 +11,6 @@ import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.Numbers;
-import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.ValueTypes;
@@ -108,10 +107,6 @@ public final class SortCommand implements Action {
 
     /** Reads the pattern of BY or GET. */
     private String pattern(int position) {
-        if (call.needsOneSlot() && formsKeysInOtherSlots(call, position)) {
-            throw new RedisException("ERR " + call.word(position - 1) + " option of SORT denied in Cluster mode when"
-                    + " keys formed by the pattern may be in different slots.");
-        }
         return call.bytes(position).toString(StandardCharsets.ISO_8859_1);
     }
 

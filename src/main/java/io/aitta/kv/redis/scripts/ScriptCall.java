@@ -2,19 +2,14 @@ package io.aitta.kv.redis.scripts;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import io.aitta.common.KeyHash;
-import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand;
-import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.KeyScan;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
-import io.aitta.kv.redis.ScanOptions;
-import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
@@ -100,8 +95,6 @@ public final class ScriptCall {
             throw Scripts.notFound();
         } else if (isReadOnlyCommand && script().getWrites()) {
             throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
-        } else if (script().getNoCluster() && call.needsOneSlot()) {
-            throw new RedisException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
         }
         keyCount = (int) count;
         isReadOnly = isReadOnlyCommand || script().hasWrites() && !script().getWrites();
@@ -155,9 +148,8 @@ public final class ScriptCall {
         }
         var arguments = new Arguments(name, command.getArgumentsList());
         if (name.equals("keys") || name.equals("scan")) {
-            var scan = new KeyScan(
-                    keys, call.needsOneSlot() ? this::isInDeclaredSlot : key -> true, checkLimits, maxBytes());
-            requireOneSlot(name, requireArity(arguments, name.equals("keys") ? 2 : -2));
+            var scan = new KeyScan(keys, checkLimits, maxBytes());
+            requireArity(arguments, name.equals("keys") ? 2 : -2);
             return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
         }
         var definition = find(command);
@@ -170,8 +162,6 @@ public final class ScriptCall {
         } else if (!isPermitted(definition)) {
             throw new RedisException(
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
-        } else if (call.needsOneSlot() && !definition.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
-            throw new RedisException("ERR Script attempted to access keys that do not hash to the same slot");
         } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
             throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
         }
@@ -186,31 +176,6 @@ public final class ScriptCall {
                     .orElse(null);
         }
         return definition.runNested(command, call.table(), keys);
-    }
-
-    /**
-     * Rejects a KEYS or SCAN whose pattern could match keys outside the slot of the declared keys. Where the keys {@linkplain Invocation#needsOneSlot need one slot}, a
-     * script sees only that slot, so the result would be silently incomplete.
-     */
-    private void requireOneSlot(String name, Arguments scan) {
-        if (!call.needsOneSlot()) {
-            return;
-        }
-        var pattern = name.equals("keys")
-                ? new Glob(scan.bytes(1).toByteArray())
-                : ScanOptions.read(scan, 2, false).pattern().orElse(Glob.ALL);
-        var slots = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix())).slots();
-        if (keyCount == 0 || !slots.equals(SlotRange.ofKey(call.bytes(FIRST_KEY).toByteArray()))) {
-            throw RedisException.limit(
-                    "in a sharded table, '" + name + "' in a script needs a pattern with the hash tag"
-                            + " of the declared keys before any wildcard, such as {user:1}*; scan other keys outside the script");
-        }
-    }
-
-    private boolean isInDeclaredSlot(ByteString key) {
-        return keyCount > 0
-                && KeyHash.slotOf(key.toByteArray())
-                        == KeyHash.slotOf(call.bytes(FIRST_KEY).toByteArray());
     }
 
     /** Runs ECHO, PING or WAIT. They are not data commands: outside of scripts, the Redis port serves them itself. */

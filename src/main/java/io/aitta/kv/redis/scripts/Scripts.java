@@ -46,7 +46,7 @@ public final class Scripts {
             throw new RedisException("ERR Invalid script shebang");
         } else if (codeStart > 0) {
             var flags = flagsOf(source.substring(0, codeStart).toStringUtf8());
-            script.setWrites(!flags.contains("no-writes")).setNoCluster(flags.contains("no-cluster"));
+            script.setWrites(!flags.contains("no-writes"));
         }
         return script.setCode(readAll(
                         new DeflaterInputStream(source.substring(codeStart).newInput())))

@@ -59,7 +59,7 @@ public final class StringCommands {
         registry.add("incrby", 3, GROW, Keys.ONE, call -> increment(call, call.integer(2)));
         registry.add("incrbyfloat", 3, GROW, Keys.ONE, StringCommands::incrementByDecimal);
         registry.add("mget", -2, READ_VALUE, Keys.ALL, Split.BY_KEY, StringCommands::getMany);
-        registry.add("mset", -3, GROW, Keys.PAIRS, Split.BY_KEY, StringCommands::setMany);
+        registry.add("mset", -3, GROW, Keys.PAIRS, StringCommands::setMany);
         registry.add("msetnx", -3, GROW, Keys.PAIRS, StringCommands::setManyIfMissing);
         registry.add("lcs", -3, READ, Keys.TWO, LcsCommand::new);
         registry.add("psetex", 4, GROW, Keys.ONE, call -> setWithTime(call, 1));

@@ -89,16 +89,10 @@ class ScriptEngineTest {
     }
 
     @Test
-    void inAShardedTableOnlyTheDeclaredSlotIsAccessibleUntilTheUpgradeIsFinalized() throws IOException {
-        table.setSharded(true).setClusterVersion(2);
+    void aScriptOfAShardedTableMayUseKeysOfAnySlot() throws IOException {
+        table.setSharded(true);
         assertThat(eval("return redis.call('incr', '{k}undeclared')")).isEqualTo("1");
-        assertThat(eval("return redis.call('incr', 'other')")).contains("do not hash to the same slot");
-        assertThat(eval("return #redis.call('keys', '{k}*')")).isEqualTo("1");
-        for (String scan : List.of("'keys', '*'", "'keys', '{u}*'", "'scan', 0")) {
-            assertThat(eval("redis.call('del', '{k}undeclared') return redis.pcall(" + scan + ")"))
-                    .contains("needs a pattern with the hash tag");
-        }
-        table.setClusterVersion(3);
+
         assertThat(eval("return redis.call('incr', 'other')")).isEqualTo("1");
         assertThat(eval("return #redis.call('keys', '*')")).isEqualTo("2");
     }

@@ -156,12 +156,11 @@ class SnapshotFetcherTest {
         assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
     }
 
-    /** A node of release 0.2.0 offers no window while it does not know the cluster version. */
     @Test
-    void aSenderThatOffersNoWindowGetsOneRequestAtATime() {
+    void aSenderThatOffersAWindowOfOneGetsOneRequestAtATime() {
         network = (number, response) -> {
             if (response.hasChunk()) {
-                response.getChunkBuilder().clearMaxWindow();
+                response.getChunkBuilder().setMaxWindow(1);
             }
             return true;
         };

@@ -68,7 +68,9 @@ final class ReplLoop {
     }
 
     private void fromTerminal() throws IOException {
-        try (Terminal terminal = TerminalBuilder.builder().system(true).build()) {
+        // To find out about grapheme clusters, JLine would send queries to the terminal, and wait for its response.
+        try (Terminal terminal =
+                TerminalBuilder.builder().system(true).graphemeCluster(false).build()) {
             at(terminal);
         }
     }

@@ -25,7 +25,7 @@ import java.util.function.Supplier;
  * Provides replica placements from the topology. Because the topology itself is stored in {@code _meta}, the nodes that
  * hold {@code _meta} are also recorded on local disk.
  */
-final class TopologyPlacements implements Placements {
+public final class TopologyPlacements implements Placements {
     private final Supplier<Topology> topology;
     /** The newest topology on disk: the same as {@link #topology}, or older. */
     private final Supplier<Topology> onDisk;
@@ -40,7 +40,7 @@ final class TopologyPlacements implements Placements {
      * @param cluster the record of the cluster on disk; empty if this node has not joined one yet
      * @param discarded see {@link Rebuild#terms}
      */
-    TopologyPlacements(
+    public TopologyPlacements(
             Supplier<Topology> topology,
             Supplier<Topology> onDisk,
             String incarnation,

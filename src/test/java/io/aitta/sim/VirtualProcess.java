@@ -3,16 +3,23 @@ package io.aitta.sim;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.round.Round;
+import java.io.IOException;
+import java.net.URL;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Enumeration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.AbstractExecutorService;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.jar.JarFile;
 import org.apache.pekko.actor.AbstractScheduler;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.Cancellable;
@@ -28,7 +35,7 @@ import scala.concurrent.duration.FiniteDuration;
  * time, in an order that depends on a seed, at times of {@link VirtualTime}. The process can be paused, and killed at
  * any time.
  */
-public final class VirtualProcess {
+public final class VirtualProcess implements Executor {
     private static final String ID = "aitta-virtual-process";
     private static final List<String> DISPATCHERS = List.of(
             "pekko.actor.default-dispatcher",
@@ -47,6 +54,14 @@ public final class VirtualProcess {
     private static final AtomicLong LAST = new AtomicLong();
     /** The next task is chosen from this many of the oldest ones, because real threads are roughly fair. */
     private static final int CANDIDATES = 4;
+
+    /** Pekko compares its versions by parsing the manifest of every JAR, which is four fifths of the cost of a start. */
+    private static final ClassLoader WITHOUT_MANIFESTS = new ClassLoader(VirtualProcess.class.getClassLoader()) {
+        @Override
+        public Enumeration<URL> getResources(String name) throws IOException {
+            return name.equals(JarFile.MANIFEST_NAME) ? Collections.emptyEnumeration() : super.getResources(name);
+        }
+    };
 
     private final String id = "p" + LAST.incrementAndGet();
     private final VirtualTime time;
@@ -79,7 +94,7 @@ public final class VirtualProcess {
         own.put("pekko.use-slf4j", "off");
         own.put("pekko.stdout-loglevel", "OFF");
         own.put("pekko.logging-filter", "org.apache.pekko.event.DefaultLoggingFilter");
-        return ActorSystem.create(name, ConfigFactory.parseMap(own).withFallback(config));
+        return ActorSystem.create(name, ConfigFactory.parseMap(own).withFallback(config), WITHOUT_MANIFESTS);
     }
 
     /** Whether there is something to do now. */
@@ -115,7 +130,17 @@ public final class VirtualProcess {
         return isEnded;
     }
 
-    private void execute(Runnable task) {
+    /** Returns an executor whose tasks run in their order, among the other tasks of the process. */
+    public Executor newThread() {
+        var queue = new ArrayDeque<Runnable>();
+        return task -> {
+            queue.add(task);
+            execute(() -> queue.remove().run());
+        };
+    }
+
+    @Override
+    public void execute(Runnable task) {
         if (!isEnded) {
             work.add(task);
         }

@@ -5,7 +5,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
-import io.aitta.raft.Term;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import java.nio.charset.StandardCharsets;
@@ -35,9 +34,6 @@ public final class Assignments implements Placements {
 
     private volatile List<PartitionInfo> table = List.of();
 
-    /** The terms of the partitions that have moved, and so cannot be bootstrapped again. */
-    private final Map<PartitionId, Term> termsAfterMoves = new ConcurrentHashMap<>();
-
     /** Places the partitions of the one table that splits, and its coordinator. */
     void show(List<PartitionInfo> partitions) {
         table = partitions.stream().filter(each -> !each.id().isCoordinator()).toList();
@@ -45,15 +41,7 @@ public final class Assignments implements Placements {
             initialVoters.put(partition.id(), partition.initialVoters());
             holders.put(partition.id(), partition.voters());
             partition.primary().ifPresent(primary -> primaries.put(partition.id(), primary.node()));
-            if (partition.initialVoters().isEmpty()) {
-                termsAfterMoves.put(partition.id(), partition.term());
-            }
         }
-    }
-
-    @Override
-    public Term termOf(PartitionId partition) {
-        return termsAfterMoves.getOrDefault(partition, Term.ZERO);
     }
 
     PartitionId ownerOf(String key) {

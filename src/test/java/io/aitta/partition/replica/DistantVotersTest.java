@@ -107,7 +107,7 @@ class DistantVotersTest {
     /** Sends a write every 11 ms. Returns the latencies in milliseconds, except while the distance is being measured. */
     private List<Long> latenciesThrough(String node) {
         var process = world.node(new NodeId(node)).process().orElseThrow();
-        var partition = world.topology.anyPartition();
+        var partition = world.orchestrator.anyPartition();
         var latencies = new ArrayList<Long>();
         var replies = new ArrayList<WriteReply>();
         for (int i = 0; i < 2 * WRITES; i++) {

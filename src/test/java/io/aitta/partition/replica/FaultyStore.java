@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.partition.replica.retention.Checkpointer;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -20,7 +21,8 @@ final class FaultyStore {
 
     static Store of(Store real, ShellBug planted) {
         return switch (planted) {
-            case CHILD_VOTES_BEFORE_FLUSH -> replace(Store.class, real, "flush", arguments -> null);
+            case CHILD_VOTES_BEFORE_FLUSH -> withFlushes(real, real::flush, () -> {});
+            case PURGES_BEFORE_WRITE_BACK -> withFlushes(real, () -> Planted.flushWithoutDirtyRows(real), real::flush);
             case CHILD_STARTS_BEFORE_SPLIT ->
                 replace(Store.class, real, "find", arguments -> Optional.of(real.replica((PartitionId) arguments[0])));
             case CHILD_FORGETS_SESSIONS ->
@@ -31,7 +33,7 @@ final class FaultyStore {
                         real,
                         "replica",
                         arguments -> ignoringLocks(real.replica((PartitionId) arguments[0])));
-            case FAILOVER_LOSES_LOCKS ->
+            case FAILOVER_LOSES_LOCKS, MOVE_LOSES_LOCKS ->
                 replace(
                         Store.class,
                         real,
@@ -41,13 +43,14 @@ final class FaultyStore {
         };
     }
 
-    static Store forCheckpoints(Store real, ShellBug planted) {
-        return planted != ShellBug.PURGES_BEFORE_WRITE_BACK
-                ? real
-                : replace(Store.class, real, "flush", none -> {
-                    Planted.flushWithoutDirtyRows(real);
-                    return null;
-                });
+    private static Store withFlushes(Store real, Runnable ofCheckpoints, Runnable others) {
+        return replace(Store.class, real, "flush", none -> {
+            boolean isCheckpoint = StackWalker.getInstance()
+                    .walk(frames ->
+                            frames.anyMatch(frame -> frame.getClassName().equals(Checkpointer.class.getName())));
+            (isCheckpoint ? ofCheckpoints : others).run();
+            return null;
+        });
     }
 
     @SuppressWarnings("unchecked")

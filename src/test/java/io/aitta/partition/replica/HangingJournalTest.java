@@ -23,7 +23,7 @@ class HangingJournalTest {
         try (var world = new ShellWorld(1, ShellBug.NONE, directory, event -> {})) {
             world.startQuietly();
             world.until(SECONDS.toNanos(3));
-            var partition = world.topology.anyPartition();
+            var partition = world.orchestrator.anyPartition();
             var old = world.primary().orElseThrow();
             var process = old.process().orElseThrow();
             var key = ByteString.copyFromUtf8("k");

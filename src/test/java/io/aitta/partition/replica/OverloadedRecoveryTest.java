@@ -5,12 +5,13 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.sim.MemoryDirectory;
+import io.aitta.topology.TopologyCommand;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -27,9 +28,9 @@ class OverloadedRecoveryTest {
     private static final long STARVATION_NANOS = MICROSECONDS.toNanos(250);
     private static final long LIMIT_MILLIS = 60_000;
 
-    private final List<PartitionId> partitions = new ArrayList<>(List.of(PartitionId.META));
+    private final List<PartitionId> partitions = new ArrayList<>();
 
-    @TempDir
+    @TempDir(factory = MemoryDirectory.class)
     Path directory;
 
     private ShellWorld world;
@@ -38,14 +39,13 @@ class OverloadedRecoveryTest {
     private void startAndStarve(int count) {
         world = new ShellWorld(Long.getLong("aitta.shell.seed", 1), ShellBug.NONE, directory, event -> {});
         nodes = world.ids().stream().map(world::node).toList();
-        for (int i = 1; i < count; i++) {
-            partitions.add(new PartitionId("many", 4, i));
+        var orchestrator = world.orchestrator;
+        for (int left; (left = count - orchestrator.topology().partitions().size()) > 0; ) {
+            // A table's coordinator is one more Raft group.
+            var table = CreateTableRequest.newBuilder().setName("many" + left).setPartitions(Math.min(200, left - 1));
+            orchestrator.apply(new TopologyCommand.ByAdmin(table.build(), world.ids(), 3, 0));
         }
-        var voters = new ArrayList<>(world.ids());
-        for (var partition : partitions) {
-            nodes.forEach(node -> node.placements.found(partition, voters.toArray(NodeId[]::new)));
-            Collections.rotate(voters, 1);
-        }
+        orchestrator.topology().partitions().forEach(partition -> partitions.add(partition.id()));
         world.checkpointInterval = Duration.ofSeconds(15);
         world.startQuietly();
         awaitPrimaries(partitions);
@@ -85,7 +85,7 @@ class OverloadedRecoveryTest {
         long terms = sumOfTerms();
 
         nodes.forEach(ShellNode::kill);
-        nodes.forEach(world::restart);
+        nodes.forEach(ShellNode::start);
 
         awaitPrimaries(List.of(PartitionId.META));
         long afterMeta = withoutPrimary(partitions);

@@ -49,7 +49,7 @@ final class ShellBank {
     private final ShellNode node;
     private final ShellWorld world;
 
-    private ShellNode.Process asked;
+    private ShellProcess asked;
 
     /** The number of the current call. Callbacks of earlier calls are ignored. */
     private int call;
@@ -75,13 +75,14 @@ final class ShellBank {
         world.time.after(world.random.nextLong(30 * MILLI), () -> {
             if (isStopped) {
                 return;
-            } else if (!node.isUp()) {
+            } else if (!node.isUp() || world.skipsCall()) {
                 resume();
                 return;
             }
             asked = node.process().orElseThrow();
             isIdle = false;
-            switch (world.random.nextInt(6)) {
+            // A bank that must succeed tries both kinds of calls first, so that no check depends on luck.
+            switch (mustSucceed && !hasSucceeded() ? (audits == 0 ? 0 : 3) : world.random.nextInt(6)) {
                 case 0, 1 -> audit();
                 case 2 -> retry();
                 default -> transfer();
@@ -118,9 +119,8 @@ final class ShellBank {
     }
 
     void check() {
-        if (!isIdle || !hasSucceeded()) {
-            throw new AssertionError(name + " has made " + transfers + " transfers and " + audits
-                    + " audits in the quiet phase" + (isIdle ? "" : ", and lacks a response"));
+        if (!isIdle) {
+            throw new AssertionError(name + " lacks a response");
         }
     }
 
@@ -177,7 +177,7 @@ final class ShellBank {
     /** The write set may not have reached the partition yet. */
     private void readStrongly(String counter) {
         int read = world.history.invoke(name, new Operation.Get(counter));
-        read(asked, node.placements.ownerOf(counter), counter, ReadLevel.STRONG, reply -> {
+        read(asked, node.ownerOf(counter), counter, ReadLevel.STRONG, reply -> {
             if (reply instanceof GetReply.Found found) {
                 world.history.ok(
                         read,
@@ -197,7 +197,7 @@ final class ShellBank {
         var other = world.node(
                 List.copyOf(world.ids()).get(world.random.nextInt(world.ids().size())));
         for (var locked : other.isUp() ? transfer.getLockedAtList() : List.<PartitionIndex>of()) {
-            var partition = node.placements.ownerOf(counter).sibling(locked.getPartition());
+            var partition = node.ownerOf(counter).sibling(locked.getPartition());
             var level = new ReadLevel.Session(locked.getIndex());
             read(other.process().orElseThrow(), partition, counter, level, reply -> {
                 if (reply instanceof GetReply.Found found) {
@@ -263,7 +263,7 @@ final class ShellBank {
                 .summaryStatistics();
         var operation = io.aitta.proto.record.v1.Operation.newBuilder().setRedis(Commands.multi(commands));
         return Write.toKeys(
-                        node.placements.ownerOf(account(0)),
+                        node.ownerOf(account(0)),
                         new SlotRange(slots.getMin(), slots.getMax()),
                         Operations.encode(operation, stamp))
                 .from(name.hashCode());
@@ -278,8 +278,7 @@ final class ShellBank {
                 response -> then.accept(response.reply()));
     }
 
-    private void read(
-            ShellNode.Process at, PartitionId partition, String key, ReadLevel level, Consumer<GetReply> then) {
+    private void read(ShellProcess at, PartitionId partition, String key, ReadLevel level, Consumer<GetReply> then) {
         at.router
                 .read(partition, List.of(key.getBytes(StandardCharsets.UTF_8)), level, at.deadline(DEADLINE))
                 .thenAccept(then);

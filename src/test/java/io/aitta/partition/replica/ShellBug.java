@@ -42,7 +42,9 @@ enum ShellBug {
     /** Strong reads and session reads ignore the locks of transactions across partitions. */
     READS_IGNORE_LOCKS(null),
     /** A new primary starts without the locks that its predecessor has granted. */
-    FAILOVER_LOSES_LOCKS(Kind.TRANSFER);
+    FAILOVER_LOSES_LOCKS(Kind.TRANSFER),
+    /** The same, in a world without faults, where only moves change the primaries. */
+    MOVE_LOSES_LOCKS(null);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.KeyHash;
@@ -49,7 +50,7 @@ final class ShellClient {
     private final ShellWorld world;
     private final Set<Integer> waiting = new TreeSet<>();
 
-    private ShellNode.Process asked;
+    private ShellProcess asked;
     private int lastValue;
     private boolean mustSucceed;
     private boolean isStopped;
@@ -76,7 +77,7 @@ final class ShellClient {
             if (isStopped) {
                 return;
             }
-            if (!node.isUp()) {
+            if (!node.isUp() || world.skipsCall()) {
                 resume();
                 return;
             }
@@ -84,6 +85,9 @@ final class ShellClient {
             versionsBefore = Map.copyOf(world.newestVersions);
             if (retried != null && world.random.nextInt(10) == 0) {
                 retry(retried);
+            }
+            if (world.planted == ShellBug.NONE && world.random.nextInt(50) == 0) {
+                writeExpiringKey();
             }
             if (world.planted == ShellBug.FAILS_CONDITION_WITHOUT_LEASE && world.random.nextInt(4) > 0) {
                 // Only the first call after a pause can reveal this bug: any other call blocks the client.
@@ -103,7 +107,7 @@ final class ShellClient {
     }
 
     /** Continues with the next call if the process has exited, because it will never respond. */
-    private void lookAfter(ShellNode.Process process) {
+    private void lookAfter(ShellProcess process) {
         world.time.after(DEADLINE, () -> {
             if (process != asked || waiting.isEmpty()) {
                 return;
@@ -126,12 +130,14 @@ final class ShellClient {
         isStopped = true;
     }
 
+    /** Whether a call has succeeded since {@link #expectSuccess}. */
+    boolean hasSucceeded() {
+        return successes > 0;
+    }
+
     void checkAllResponded() {
         if (!waiting.isEmpty()) {
             throw new AssertionError(name + " got no response to " + waiting);
-        }
-        if (successes == 0) {
-            throw new AssertionError(name + " did nothing in the quiet phase");
         }
     }
 
@@ -142,7 +148,7 @@ final class ShellClient {
         int call = begin(new Operation.Get(key));
         asked.router
                 .read(
-                        node.placements.ownerOf(key),
+                        node.ownerOf(key),
                         List.of(key.getBytes(StandardCharsets.UTF_8)),
                         ReadLevel.STRONG,
                         asked.deadline(DEADLINE))
@@ -162,8 +168,10 @@ final class ShellClient {
     // ---- writes -----------------------------------------------------------------------------------------------------
 
     private void write() {
-        int count = world.random.nextInt(4) == 0 ? 1 + world.random.nextInt(12) : 1;
-        var partition = node.placements.ownerOf(key());
+        // That bug has a single key, whose history would take long to check with many concurrent writes.
+        boolean isBatch = world.random.nextInt(4) == 0 && world.planted != ShellBug.RESPONDS_BEFORE_COMMIT;
+        int count = isBatch ? 1 + world.random.nextInt(12) : 1;
+        var partition = node.ownerOf(key());
         var keys = new ArrayList<String>();
         var calls = new ArrayList<Integer>();
         var operations = new ArrayList<byte[]>();
@@ -201,9 +209,17 @@ final class ShellClient {
                         response.reply()));
     }
 
+    /** No client reads this key. The world checks in the end that it was removed. */
+    private void writeExpiringKey() {
+        String key = key() + "-expiring";
+        byte[] set = TestOperations.set(
+                ByteString.copyFromUtf8(key), ByteString.EMPTY, 1 + world.random.nextInt(500), null, false, null);
+        send(node.ownerOf(key), set, response -> {});
+    }
+
     private void readByCondition() {
         String key = key();
-        var partition = node.placements.ownerOf(key);
+        var partition = node.ownerOf(key);
         int call = begin(new Operation.Get(key));
         send(
                 partition,
@@ -217,7 +233,7 @@ final class ShellClient {
 
     private void writeWithSession() {
         String key = key() + "-number";
-        var partition = node.placements.ownerOf(key);
+        var partition = node.ownerOf(key);
         var stamp = SessionStamp.newBuilder()
                 .setClientId(ByteString.copyFromUtf8(name))
                 .setSequence(++sequence)
@@ -235,7 +251,7 @@ final class ShellClient {
 
     /** Whichever partition owns the key by now must respond with the first outcome. */
     private void retry(Stamped write) {
-        send(node.placements.ownerOf(write.key()), write.operation(), response -> {
+        send(node.ownerOf(write.key()), write.operation(), response -> {
             if (write == retried
                     && response instanceof WriteReply.Done done
                     && !Arrays.equals(done.outcome(), write.outcome())) {
@@ -306,6 +322,9 @@ final class ShellClient {
     }
 
     private int size() {
+        if (!world.hasLargeValues) {
+            return world.random.nextInt(200);
+        }
         int dice = world.random.nextInt(300);
         return dice == 0 ? MAX_BYTES : dice < 4 ? world.random.nextInt(MAX_BYTES) : world.random.nextInt(200);
     }
@@ -316,7 +335,8 @@ final class ShellClient {
     }
 
     private static String nameOf(byte[] value) {
-        return new String(value, StandardCharsets.UTF_8).trim();
+        int padding = Bytes.indexOf(value, (byte) ' ');
+        return new String(value, 0, padding < 0 ? value.length : padding, StandardCharsets.UTF_8);
     }
 
     // ---- calls ------------------------------------------------------------------------------------------------------
@@ -328,7 +348,7 @@ final class ShellClient {
 
     private String keyIn(PartitionId partition) {
         return Stream.generate(this::key)
-                .filter(key -> node.placements.ownerOf(key).equals(partition))
+                .filter(key -> node.ownerOf(key).equals(partition))
                 .findFirst()
                 .orElseThrow();
     }

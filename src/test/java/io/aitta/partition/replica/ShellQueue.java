@@ -33,7 +33,7 @@ final class ShellQueue {
     private final String key;
 
     /** The process that pushed each number. Only the writes of one process have an order. */
-    private final List<ShellNode.Process> pushers = new ArrayList<>();
+    private final List<ShellProcess> pushers = new ArrayList<>();
 
     private final Set<Integer> acknowledged = new TreeSet<>();
     private final Set<Integer> rejected = new HashSet<>();
@@ -64,6 +64,11 @@ final class ShellQueue {
         isStopped = true;
     }
 
+    /** Whether an element was popped in the quiet phase. */
+    boolean hasSucceeded() {
+        return poppedInQuiet > 0;
+    }
+
     /** Whether the consumer is still working through a backlog. A consumer that is stuck does not count. */
     boolean isDraining() {
         return popped.size() < pushers.size() && world.time.nanos() - lastPopNanos < DEADLINE;
@@ -71,7 +76,7 @@ final class ShellQueue {
 
     private Write write(ShellNode node, Object... command) {
         int slot = KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
-        return Write.toKeys(node.placements.ownerOf(key), slot, Commands.write(command));
+        return Write.toKeys(node.ownerOf(key), slot, Commands.write(command));
     }
 
     private Write popFromEither(ShellNode node) {
@@ -80,7 +85,7 @@ final class ShellQueue {
                 .mapToInt(each -> KeyHash.slotOf(each.getBytes(StandardCharsets.UTF_8)))
                 .summaryStatistics();
         return Write.toKeys(
-                node.placements.ownerOf(key),
+                node.ownerOf(key),
                 new SlotRange(slots.getMin(), slots.getMax()),
                 Commands.write("blpop", empty, key, 0));
     }
@@ -89,7 +94,7 @@ final class ShellQueue {
         if (isStopped) {
             return;
         }
-        if (producer.isUp()) {
+        if (producer.isUp() && !(world.isQuiet() && world.skipsCall())) {
             var process = producer.process().orElseThrow();
             int number = pushers.size();
             pushers.add(process);
@@ -134,7 +139,7 @@ final class ShellQueue {
         lookAfter(number, process);
     }
 
-    private void lookAfter(int number, ShellNode.Process process) {
+    private void lookAfter(int number, ShellProcess process) {
         world.time.after(100 * MILLI, () -> {
             if (number == waits && process.virtual.isEnded()) {
                 ended(number, new WriteReply.Unknown("the process has exited"));
@@ -185,9 +190,6 @@ final class ShellQueue {
         if (acknowledged.size() + late.size() > unknownWaits) {
             throw new AssertionError(key + " has lost " + acknowledged + " and had " + late + " late, with "
                     + unknownWaits + " unknown waits");
-        }
-        if (poppedInQuiet == 0) {
-            throw new AssertionError("nothing was popped from " + key + " in the quiet phase");
         }
     }
 }

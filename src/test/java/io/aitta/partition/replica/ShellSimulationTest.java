@@ -10,6 +10,9 @@ import ch.qos.logback.classic.Logger;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.common.NodeId;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.sim.MemoryDirectory;
+import io.aitta.topology.TopologyCommand;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,9 +30,9 @@ import org.slf4j.LoggerFactory;
  * to nodes, disks and links.  To repeat one of them with its
  * log, use {@code -Daitta.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
  *
- * <p>The two lowest bits of a seed say whether its world sets aside random requests, as if their rows were not in memory, and
- * whether its nodes are so far apart that their batches overlap. So any four consecutive seeds cover all combinations. Worlds
- * with a planted bug have neither.
+ * <p>The three lowest bits of a seed say whether its world sets aside random requests, as if their rows were not in memory,
+ * whether its nodes are so far apart that their batches overlap, and whether its replicas keep moving. So any eight consecutive
+ * seeds cover all combinations. A world with a planted bug has only what that bug needs.
  */
 @Tag("slow")
 @Tag("simulation")
@@ -40,8 +43,9 @@ class ShellSimulationTest {
 
     private static final long COLD_READS = 1;
     private static final long DISTANCE = 2;
+    private static final long MOVES = 4;
 
-    @TempDir
+    @TempDir(factory = MemoryDirectory.class)
     Path directory;
 
     @BeforeAll
@@ -55,11 +59,11 @@ class ShellSimulationTest {
     }
 
     @Test
-    @Simulator(minSeeds = 4, weight = 6)
+    @Simulator(minSeeds = 8, weight = 7)
     void allInvariantsHoldForEverySeed() {
         Seeds.each(seed -> {
             var trace = run(seed, ShellBug.NONE, "world");
-            if (hasAll(seed, COLD_READS | DISTANCE)) {
+            if (hasAll(seed, COLD_READS | DISTANCE | MOVES)) {
                 // Otherwise a seed that has passed could still fail, and its failure could not be repeated.
                 assertThat(run(seed, ShellBug.NONE, "again"))
                         .as("the second run of the same seed")
@@ -72,11 +76,14 @@ class ShellSimulationTest {
     @Test
     void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {
         try (var world = new ShellWorld(3, ShellBug.NONE, directory, event -> {})) {
+            // Enough replicas, however few splits the seed allows.
+            var idle = CreateTableRequest.newBuilder().setName("idle").setPartitions(5);
+            world.orchestrator.apply(new TopologyCommand.ByAdmin(idle.build(), world.ids(), 3, 0));
             world.time.after(SECONDS.toNanos(6), () -> {
                 var node = world.node(new NodeId("n3"));
                 node.process().ifPresent(running -> node.kill());
                 node.disk().fail(SECONDS.toNanos(2));
-                world.restart(node);
+                node.start();
             });
             world.run();
         }
@@ -93,13 +100,22 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case SUSPENSION_UNSEEN,
-                    EVALUATES_TOO_EARLY,
-                    PARENT_KEEPS_SLOTS,
-                    CHILD_STARTS_BEFORE_SPLIT,
-                    CHILD_VOTES_BEFORE_FLUSH -> 2;
-            case FAILOVER_LOSES_LOCKS -> 7;
+            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS -> 2;
+            case RESPONDS_BEFORE_COMMIT, CHILD_VOTES_BEFORE_FLUSH -> 3;
+            case RESPONSES_LOST, FAILOVER_LOSES_LOCKS -> 5;
+            case EVALUATES_TOO_EARLY -> 6;
+            case SUSPENSION_UNSEEN -> 9;
+            case FAILS_CONDITION_WITHOUT_LEASE -> 12;
             default -> 1;
+        };
+    }
+
+    private static long variantOf(long seed, ShellBug planted) {
+        return switch (planted) {
+            case NONE -> seed;
+            case RESPONDS_BEFORE_COMMIT -> DISTANCE;
+            case MOVE_LOSES_LOCKS -> MOVES;
+            default -> 0;
         };
     }
 
@@ -111,8 +127,10 @@ class ShellSimulationTest {
     private List<String> run(long seed, ShellBug planted, String name) {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
-            world.hasColdReads = planted == ShellBug.NONE && hasAll(seed, COLD_READS);
-            world.distanceNanos = planted == ShellBug.NONE && hasAll(seed, DISTANCE) ? MILLISECONDS.toNanos(6) : 0;
+            long variant = variantOf(seed, planted);
+            world.hasColdReads = hasAll(variant, COLD_READS);
+            world.distanceNanos = hasAll(variant, DISTANCE) ? MILLISECONDS.toNanos(6) : 0;
+            world.hasMoves = hasAll(variant, MOVES);
             world.run();
             return trace;
         } catch (AssertionError | RuntimeException broken) {

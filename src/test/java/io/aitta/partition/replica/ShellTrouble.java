@@ -41,7 +41,9 @@ final class ShellTrouble {
     }
 
     void begin() {
-        world.time.after(world.random.nextLong(2 * intervalNanos), () -> {
+        long delayNanos = world.random.nextLong(2 * intervalNanos);
+        world.time.after(delayNanos - ShellWorld.BURST / 2, world::burst);
+        world.time.after(delayNanos, () -> {
             if (!world.isQuiet()) {
                 var victim = victim();
                 if (victim.isUp()) {
@@ -70,24 +72,25 @@ final class ShellTrouble {
         }
         long nanos = shortest + world.random.nextLong((world.random.nextBoolean() ? 50 : 2_000) * MILLI);
         world.trace("%s of %s for %d ms", kind, victim.id, nanos / MILLI);
+        world.time.after(nanos, world::burst);
         var process = victim.process().orElseThrow();
         switch (kind) {
             case KILL -> kill(victim, nanos);
             case POWER_CUT -> nodes.forEach(node -> kill(node, nanos));
             case PAUSE, PAUSE_AND_ISOLATION -> {
                 if (kind == Kind.PAUSE_AND_ISOLATION) {
-                    world.isolate(victim, nanos + world.random.nextLong(500 * MILLI));
+                    world.network.isolate(victim.id, nanos + world.random.nextLong(500 * MILLI));
                 }
                 process.virtual.pause();
                 world.time.after(nanos, process.virtual::resume);
             }
             case SUSPENSION -> process.suspend(nanos);
-            case ISOLATION -> world.isolate(victim, nanos);
-            case DEAFNESS -> nodes.forEach(other -> world.cut(other.id, victim.id, nanos));
+            case ISOLATION -> world.network.isolate(victim.id, nanos);
+            case DEAFNESS -> nodes.forEach(other -> world.network.cut(other.id, victim.id, nanos));
             case BROKEN_LINK -> {
                 var other = any();
-                world.cut(victim.id, other.id, nanos);
-                world.cut(other.id, victim.id, nanos);
+                world.network.cut(victim.id, other.id, nanos);
+                world.network.cut(other.id, victim.id, nanos);
             }
             case HANGING_DISK -> victim.disk().hang(nanos);
             case FAILING_DISK -> victim.disk().fail(nanos);
@@ -105,7 +108,7 @@ final class ShellTrouble {
 
     private void restart(ShellNode victim) {
         if (victim.process().isEmpty()) {
-            world.restart(victim);
+            victim.start();
         }
     }
 }

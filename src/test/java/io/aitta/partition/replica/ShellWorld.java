@@ -12,6 +12,7 @@ import io.aitta.topology.PartitionInfo;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -22,6 +23,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -29,6 +31,9 @@ import java.util.stream.Collectors;
  * Simulates a growing table with everything between its clients, the disks and the network, in virtual time and on one
  * thread. Nodes are killed, paused and cut off, and their disks hang and fail, as a seed decides. The same seed gives
  * the same run. Then comes a quiet phase: nothing fails any more, and everything must work again.
+ *
+ * <p>Each {@link ShellProcess} runs the production wiring. The models around it are {@link ShellNetwork}, {@link ShellEntities},
+ * the journal's disk, and the surroundings of the reconciler in {@link ShellOrchestrator}.
  */
 final class ShellWorld implements AutoCloseable {
 
@@ -38,26 +43,31 @@ final class ShellWorld implements AutoCloseable {
     private static final long RECOVERY = TimeUnit.SECONDS.toNanos(5);
 
     private static final long QUIET_PHASE = TimeUnit.SECONDS.toNanos(2);
-    private static final long DETECTION = 250 * MILLI;
+    /** Clients call at their full rate for this long after an event. */
+    static final long BURST = 120 * MILLI;
+
+    /** Splits and moves that have waited for the faults to end must be complete after this further time. */
+    private static final long SETTLING = TimeUnit.SECONDS.toNanos(20);
 
     static final int SNAPSHOT_BYTES_PER_SECOND = 2 << 20;
-
-    private record Link(NodeId from, NodeId to) {}
 
     final ShellBug planted;
     final Path directory;
     final Random random;
     final VirtualTime time = new VirtualTime();
-    final ShellTopology topology;
+
+    /** Whether some values have up to the maximum size. They make a world much slower, so most worlds have none. */
+    final boolean hasLargeValues;
+
+    final ShellNetwork network;
+    final ShellOrchestrator orchestrator;
     final ShellSnapshots snapshots = new ShellSnapshots(this);
     final History history = new History(time::nanos);
     private final Map<NodeId, ShellNode> nodes = new TreeMap<>();
     private final List<ShellClient> clients = new ArrayList<>();
     private final List<ShellQueue> queues = new ArrayList<>();
     private final List<ShellBank> banks = new ArrayList<>();
-    private final Map<Link, Long> cutUntil = new HashMap<>();
-    private final Map<Link, Long> lastArrival = new HashMap<>();
-    private final Map<Link, Long> silentSince = new HashMap<>();
+
     private final Consumer<String> trace;
     private final Set<String> versions = new HashSet<>();
 
@@ -82,11 +92,12 @@ final class ShellWorld implements AutoCloseable {
      */
     long binlogBytes;
 
-    /** Whether the table gets a coordinator with its first split. */
-    boolean hasTransactions;
+    /** Whether replicas keep moving from node to node. */
+    boolean hasMoves;
 
     private AssertionError failure;
     private boolean isQuiet;
+    private long burstUntilNanos;
     private long tasks;
 
     ShellWorld(long seed, ShellBug planted, Path directory, Consumer<String> trace) {
@@ -98,14 +109,23 @@ final class ShellWorld implements AutoCloseable {
             var id = new NodeId("n" + i);
             nodes.put(id, new ShellNode(id, this));
         }
-        topology = new ShellTopology(this, nodes.values());
+        hasLargeValues = random.nextInt(4) == 0;
+        network = new ShellNetwork(this);
+        orchestrator = new ShellOrchestrator(this);
     }
 
     /** @throws AssertionError telling what went wrong */
     void run() {
-        hasTransactions = planted.hasTransactions();
         nodes.values().forEach(ShellNode::start);
-        detect();
+        orchestrator.startReconciler();
+        startClients();
+        causeTrouble();
+        recover();
+        expectSuccess();
+        checkAtRest();
+    }
+
+    private void startClients() {
         for (var node : nodes.values()) {
             for (int i = 1; i <= 2; i++) {
                 var client = new ShellClient(node.id + "/" + i, node, this);
@@ -117,32 +137,66 @@ final class ShellWorld implements AutoCloseable {
             nodes.values().forEach(node -> queues.add(new ShellQueue(node, List.copyOf(nodes.values()), this)));
             queues.forEach(ShellQueue::begin);
         }
-        if (hasTransactions) {
+        if (planted.hasTransactions()) {
             nodes.values().forEach(node -> banks.add(new ShellBank(node, this)));
             banks.forEach(ShellBank::resume);
         }
-        new ShellTrouble(this, List.copyOf(nodes.values())).begin();
+    }
+
+    private void causeTrouble() {
+        if (planted != ShellBug.MOVE_LOSES_LOCKS) {
+            new ShellTrouble(this, List.copyOf(nodes.values())).begin();
+        }
+        // A few worlds have no lulls, for the bugs that need a long backlog.
+        burstUntilNanos = planted == ShellBug.NONE && random.nextInt(10) == 0 ? TROUBLE : 0;
+        var admin = new ShellAdmin(this);
         if (planted.hasSplits()) {
-            topology.splitWithin(TROUBLE);
+            admin.splitWithin(TROUBLE);
+        }
+        if (hasMoves) {
+            admin.keepMoving();
         }
         until(TROUBLE);
+    }
+
+    private void recover() {
+        burstUntilNanos = TROUBLE + 2 * BURST;
         stopFaults();
         until(TROUBLE + RECOVERY);
+        if (!orchestrator.isSettled()) {
+            await("all splits and moves end", SETTLING, orchestrator::isSettled);
+            until(time.nanos() + QUIET_PHASE);
+        }
+        orchestrator.stopReconciler();
+
         trace("%d calls until now, %d tasks", history.calls().size(), tasks);
+    }
+
+    private void expectSuccess() {
         clients.forEach(ShellClient::expectSuccess);
         banks.forEach(ShellBank::expectSuccess);
-        until(TROUBLE + RECOVERY + QUIET_PHASE);
+        burstUntilNanos = Long.MAX_VALUE;
+        until(time.nanos() + 2 * BURST);
+        await(
+                "each client succeeds",
+                QUIET_PHASE,
+                () -> clients.stream().allMatch(ShellClient::hasSucceeded)
+                        && queues.stream().allMatch(ShellQueue::hasSucceeded)
+                        && banks.stream().allMatch(ShellBank::hasSucceeded));
         clients.forEach(ShellClient::stop);
         queues.forEach(ShellQueue::stop);
         banks.forEach(ShellBank::stop);
-        until(TROUBLE + RECOVERY + 2 * QUIET_PHASE);
+        until(time.nanos() + QUIET_PHASE);
         clients.forEach(ShellClient::checkAllResponded);
         while (queues.stream().anyMatch(ShellQueue::isDraining)) {
             until(time.nanos() + QUIET_PHASE);
         }
         queues.forEach(ShellQueue::check);
         banks.forEach(ShellBank::check);
-        topology.groups().forEach(this::checkReplicasAreEqual);
+    }
+
+    private void checkAtRest() {
+        orchestrator.groups().forEach(this::checkReplicasAreEqual);
         nodes.values().forEach(ShellNode::checkHeapIsReleased);
         checkHistories();
         var verdict = Linearizability.check(history);
@@ -156,20 +210,49 @@ final class ShellWorld implements AutoCloseable {
     void startQuietly() {
         isQuiet = true;
         nodes.values().forEach(ShellNode::start);
-        detect();
+    }
+
+    private void await(String what, long limitNanos, BooleanSupplier condition) {
+        long endNanos = time.nanos() + limitNanos;
+        while (!condition.getAsBoolean()) {
+            if (time.nanos() >= endNanos) {
+                throw failed("not in time: " + what);
+            }
+            until(time.nanos() + 10 * MILLI);
+        }
+    }
+
+    /**
+     * Raises the load around a fault, an election, or a step of a split or a move. Calls are most of a world's cost, and those
+     * that meet no such event find little.
+     */
+    void burst() {
+        if (!isQuiet) {
+            burstUntilNanos = Math.max(burstUntilNanos, time.nanos() + BURST);
+        }
+    }
+
+    /** Whether a client leaves out its next call. */
+    boolean skipsCall() {
+        return time.nanos() >= burstUntilNanos && random.nextInt(isQuiet ? 100 : 20) > 0;
+    }
+
+    <T> T any(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
     }
 
     void until(long endNanos) {
+        var ready = new ArrayList<ShellProcess>();
         while (time.nanos() < endNanos) {
-            var ready = nodes.values().stream()
-                    .flatMap(node -> node.process().stream())
-                    .filter(process -> process.virtual.isReady())
-                    .toList();
+            ready.clear();
+            for (var node : nodes.values()) {
+                node.process().filter(process -> process.virtual.isReady()).ifPresent(ready::add);
+            }
             if (ready.isEmpty()) {
                 time.resume();
             } else {
                 time.pass(starvationNanos + 1 + random.nextInt(20_000));
-                var process = ready.get(random.nextInt(ready.size()));
+                var process = any(ready);
                 if (process.virtual.isReady()) {
                     process.virtual.work();
                     tasks++;
@@ -182,14 +265,14 @@ final class ShellWorld implements AutoCloseable {
     }
 
     private void stopFaults() {
-        trace("quiet phase");
+        trace("quiet phase, after %d tasks", tasks);
         isQuiet = true;
-        cutUntil.clear();
+
         for (var node : nodes.values()) {
             node.disk().hang(0);
             node.disk().fail(0);
             if (node.process().isEmpty()) {
-                restart(node);
+                node.start();
             }
         }
     }
@@ -200,6 +283,10 @@ final class ShellWorld implements AutoCloseable {
 
     ShellNode node(NodeId id) {
         return nodes.get(id);
+    }
+
+    Collection<ShellNode> nodes() {
+        return nodes.values();
     }
 
     Set<NodeId> ids() {
@@ -218,77 +305,6 @@ final class ShellWorld implements AutoCloseable {
         return failure;
     }
 
-    // ---- the network ------------------------------------------------------------------------------------------------
-
-    /** Messages between two nodes arrive in their order, if at all. */
-    void send(ShellNode.Process from, NodeId to, Consumer<ShellNode.Process> arrive) {
-        var link = new Link(from.node().id, to);
-        if (link.from().equals(to)) {
-            arrive.accept(from);
-            return;
-        }
-        long delay = distanceNanos + 50_000 + random.nextInt(isQuiet || random.nextInt(50) > 0 ? 500_000 : 60_000_000);
-        long arrival = Math.max(lastArrival.getOrDefault(link, 0L), time.nanos() + delay);
-        lastArrival.put(link, arrival);
-        time.after(arrival - time.nanos(), () -> {
-            if (!isCut(link)) {
-                nodes.get(to).process().ifPresent(arrive);
-            }
-        });
-    }
-
-    void cut(NodeId from, NodeId to, long nanos) {
-        cutUntil.merge(new Link(from, to), time.nanos() + nanos, Math::max);
-    }
-
-    void isolate(ShellNode victim, long nanos) {
-        for (var other : nodes.keySet()) {
-            cut(victim.id, other, nanos);
-            cut(other, victim.id, nanos);
-        }
-    }
-
-    private boolean isCut(Link link) {
-        return cutUntil.getOrDefault(link, 0L) > time.nanos();
-    }
-
-    /** The failure detector of all nodes. */
-    private void detect() {
-        for (var node : nodes.values()) {
-            for (var other : nodes.values()) {
-                if (node != other && node.isUp()) {
-                    detect(node, other);
-                }
-            }
-        }
-        time.after(20 * MILLI, this::detect);
-    }
-
-    private void detect(ShellNode node, ShellNode other) {
-        var link = new Link(node.id, other.id);
-        boolean isSilent = !other.isUp() || isCut(link) || isCut(new Link(other.id, node.id));
-        if (isSilent) {
-            long since = silentSince.computeIfAbsent(link, first -> time.nanos());
-            if (time.nanos() - since >= DETECTION) {
-                node.process().orElseThrow().directory.found(other.id, false);
-            }
-        } else {
-            silentSince.remove(link);
-            boolean isStalled =
-                    other.process().orElseThrow().replicas.resources().isStalled();
-            node.process().orElseThrow().directory.found(other.id, !isStalled);
-        }
-    }
-
-    /** A restarted process is a new member of the cluster. The others see the old member leave first. */
-    void restart(ShellNode node) {
-        nodes.values().stream()
-                .filter(other -> other != node)
-                .flatMap(other -> other.process().stream())
-                .forEach(process -> process.directory.found(node.id, false));
-        node.start();
-    }
-
     // ---- what must be true ------------------------------------------------------------------------------------------
 
     /** Checks that no two acknowledged writes of a partition, or of a key, have the same version. */
@@ -300,8 +316,15 @@ final class ShellWorld implements AutoCloseable {
     }
 
     private void checkReplicasAreEqual(PartitionInfo partition) {
-        var contents =
-                nodes.values().stream().collect(Collectors.toMap(node -> node.id, node -> contentOf(node, partition)));
+        for (var node : nodes.values()) {
+            if (!partition.isHeldBy(node.id)
+                    && node.process().orElseThrow().store.find(partition.id()).isPresent()) {
+                throw failed(node.id + " has kept the data of " + partition.id());
+            }
+        }
+        var contents = partition.voters().stream()
+                .map(this::node)
+                .collect(Collectors.toMap(node -> node.id, node -> contentOf(node, partition)));
         if (Set.copyOf(contents.values()).size() > 1) {
             throw new AssertionError("the replicas of " + partition.id() + " differ: " + contents);
         }
@@ -310,21 +333,15 @@ final class ShellWorld implements AutoCloseable {
     /** Each replica can read all that it claims to retain, without a gap, and all replicas have the same entries. */
     private void checkHistories() {
         var reads = new ArrayList<CompletableFuture<Void>>();
-        for (var partition : topology.groups()) {
+        for (var partition : orchestrator.groups()) {
             var contents = new HashMap<Long, Integer>();
-            for (var node : nodes.values()) {
-                var replica = node.process().orElseThrow().replicas.get(partition.id());
+            for (var voter : partition.voters()) {
+                var replica = node(voter).process().orElseThrow().replicas.get(partition.id());
                 reads.add(checkHistory(replica, replica.history().keptAfter(), contents));
             }
         }
         var all = CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new));
-        long limit = time.nanos() + RECOVERY;
-        while (!all.isDone() && time.nanos() < limit) {
-            until(time.nanos() + 10 * MILLI);
-        }
-        if (!all.isDone()) {
-            throw new AssertionError("the histories were not read in time");
-        }
+        await("the histories are read", RECOVERY, all::isDone);
         all.join();
     }
 
@@ -355,11 +372,14 @@ final class ShellWorld implements AutoCloseable {
                 || LockedKeys.holdsAny(replica.applyState().getLocks())) {
             throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
         }
+        if (replica.nextExpiryMillis().isPresent()) {
+            throw failed(partition.id() + " on " + node.id + " has kept an expired key");
+        }
         return replica.applyState().getAppliedIndex() + " " + ShellSnapshots.digestOf(replica);
     }
 
     Optional<ShellNode> primary() {
-        var partition = topology.anyGroup();
+        var partition = orchestrator.anyGroup();
         return nodes.values().stream()
                 .filter(node -> node.process()
                         .filter(process -> process.isPrimary(partition))

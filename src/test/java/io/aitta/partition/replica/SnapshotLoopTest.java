@@ -11,6 +11,7 @@ import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.CatchUpReport;
+import io.aitta.sim.MemoryDirectory;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,13 +31,13 @@ class SnapshotLoopTest {
     private static final int VALUE_BYTES = 50_000;
     private static final int KEYS = 100;
 
-    @TempDir
+    @TempDir(factory = MemoryDirectory.class)
     Path directory;
 
     private final List<String> trace = new ArrayList<>();
     private ShellWorld world;
     private PartitionId partition;
-    private ShellNode.Process primary;
+    private ShellProcess primary;
     private ShellNode receiver;
     private int writes;
 
@@ -48,13 +49,13 @@ class SnapshotLoopTest {
         world.startQuietly();
         passUntil("a primary", 5, () -> world.primary().isPresent());
         pass(1_000);
-        partition = world.topology.anyPartition();
+        partition = world.orchestrator.anyPartition();
         primary = world.primary().orElseThrow().process().orElseThrow();
         receiver = world.node(new NodeId("n3"));
         receiver.kill();
         write();
         passUntil("all keys are written", 10, () -> writes > KEYS + 50);
-        world.restart(receiver);
+        receiver.start();
         passUntil("writes are slowed", 5, () -> !catchUps().isEmpty());
         assertThat(catchUps().get(0).getWriteLimit()).isBetween(256L << 10, 1L << 20);
     }

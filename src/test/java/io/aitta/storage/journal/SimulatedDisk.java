@@ -27,6 +27,7 @@ import org.apache.pekko.persistence.SnapshotMetadata;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
 import org.apache.pekko.persistence.journal.japi.AsyncWriteJournal;
 import org.apache.pekko.persistence.snapshot.japi.SnapshotStore;
+import scala.concurrent.ExecutionContext;
 import scala.concurrent.Future;
 import scala.concurrent.Promise;
 import scala.jdk.javaapi.CollectionConverters;
@@ -38,6 +39,7 @@ import scala.jdk.javaapi.CollectionConverters;
  */
 public final class SimulatedDisk {
     private static final String ID = "aitta-disk";
+    private static final Config DEFAULTS = ConfigFactory.load();
     private static final long MICRO = 1_000;
     private static final long FORGOTTEN_NANOS = 100_000 * MICRO;
     /** Pekko creates the plugins from a Config. They find their disk here by the id in that Config. */
@@ -84,8 +86,7 @@ public final class SimulatedDisk {
 
     /** @param common the settings that a node's own plugins have, such as those of the circuit breaker */
     private Config plugin(String common, Class<?> type) {
-        return ConfigFactory.parseMap(Map.of("class", type.getName(), ID, id))
-                .withFallback(ConfigFactory.load().getConfig(common));
+        return ConfigFactory.parseMap(Map.of("class", type.getName(), ID, id)).withFallback(DEFAULTS.getConfig(common));
     }
 
     /** From now on, each write takes this much longer. */
@@ -148,6 +149,16 @@ public final class SimulatedDisk {
         progressNanos = inProgress.isEmpty() ? time.nanos() : progressNanos;
         inProgress.add(new Write(change, promise, () -> promise.success(result)));
         return promise.future();
+    }
+
+    private CompletionStage<Void> remove(Runnable change) {
+        var removed = new CompletableFuture<Void>();
+        write(null, change)
+                .onComplete(
+                        result ->
+                                result.isSuccess() ? removed.complete(null) : removed.completeExceptionally(failure()),
+                        ExecutionContext.fromExecutor(Runnable::run));
+        return removed;
     }
 
     private void endFirst(int crashesThen) {
@@ -250,8 +261,7 @@ public final class SimulatedDisk {
 
             @Override
             public CompletionStage<Void> purge(String persistenceId, long toSequence) {
-                var removed = new CompletableFuture<Void>();
-                write(null, () -> {
+                return remove(() -> {
                     var all = rowsOf(persistenceId);
                     long to = Math.min(toSequence + extraPurgedRows, highest.getOrDefault(persistenceId, 0L) - 1);
                     var old = all.headMap(to, true);
@@ -260,21 +270,16 @@ public final class SimulatedDisk {
                     if (!kept.isEmpty()) {
                         kept.headMap(kept.lastKey()).clear();
                     }
-                    removed.complete(null);
                 });
-                return removed;
             }
 
             @Override
             public CompletionStage<Void> drop(String persistenceId) {
-                var removed = new CompletableFuture<Void>();
-                write(null, () -> {
+                return remove(() -> {
                     rows.remove(persistenceId);
                     highest.remove(persistenceId);
                     checkpoints.remove(persistenceId);
-                    removed.complete(null);
                 });
-                return removed;
             }
         };
     }

@@ -156,7 +156,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 leftBehind.add(PartitionId.parse(persistenceId.substring(prefix.length())));
             }
         }
-        var stored = replicaContext.store().partitions();
+        var stored = new TreeSet<>(replicaContext.store().partitions());
         leftBehind.addAll(stored);
         if (!replicaContext.placements().isKnown(replicaContext.self())) {
             unsure.addAll(leftBehind);
@@ -263,7 +263,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         replicaContext.replicas().all().forEach(replica -> leftBehind.add(replica.id()));
         // A split also creates children that never start here.
         leftBehind.addAll(replicaContext.store().partitions());
-        return Set.copyOf(leftBehind);
+        // Sorted, so that a simulation repeats in another JVM: Set.copyOf has a different order in each.
+        return new TreeSet<>(leftBehind);
     }
 
     private boolean mustBeRemoved(PartitionId id) {

@@ -1,0 +1,211 @@
+package io.aitta.partition.replica;
+
+import com.google.common.collect.HashBasedTable;
+import com.google.common.collect.Table;
+import io.aitta.common.NodeId;
+import io.aitta.common.SizeLimits;
+import io.aitta.health.ClusterHealth;
+import io.aitta.health.ClusterHealth.NodeState;
+import io.aitta.health.HealthMonitor;
+import io.aitta.partition.transport.DataTransport;
+import io.aitta.partition.transport.FakeTransport;
+import io.aitta.partition.transport.MessageBatch;
+import io.aitta.partition.transport.PeerCodec;
+import io.aitta.partition.transport.PeerNetwork;
+import io.aitta.proto.record.v1.DataMessage;
+import io.aitta.sim.VirtualProcess;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+
+/**
+ * The links between the nodes of a {@link ShellWorld}, and a model of Pekko's membership. Each node's real {@link HealthMonitor}
+ * draws its conclusions from the heartbeats that the links let through.
+ */
+final class ShellNetwork {
+    private static final long MILLI = 1_000_000;
+    private static final long HEARTBEAT = 20 * MILLI;
+    private static final long DETECTION = 250 * MILLI;
+
+    /** One direction between two nodes. Messages arrive in their order, if at all. */
+    private final class Link {
+        /** A node broadcasts in the order of an immutable set, which differs between JVMs. So links share no random numbers. */
+        final Random random = new Random(world.random.nextLong());
+
+        long cutUntilNanos;
+        long lastArrivalNanos;
+
+        /** For how long the receiver has run without a heartbeat. */
+        long silentNanos = DETECTION;
+
+        boolean isCut() {
+            return !world.isQuiet() && cutUntilNanos > world.time.nanos();
+        }
+    }
+
+    private final ShellWorld world;
+    private final Table<NodeId, NodeId, Link> links = HashBasedTable.create();
+
+    /** The id of each node's newest process. */
+    private final Map<NodeId, Long> processes = new TreeMap<>();
+
+    ShellNetwork(ShellWorld world) {
+        this.world = world;
+        world.ids().forEach(from -> world.ids().forEach(to -> links.put(from, to, new Link())));
+        world.time.after(0, this::exchangeHeartbeats);
+    }
+
+    void cut(NodeId from, NodeId to, long nanos) {
+        var link = links.get(from, to);
+        link.cutUntilNanos = Math.max(link.cutUntilNanos, world.time.nanos() + nanos);
+    }
+
+    void isolate(NodeId victim, long nanos) {
+        for (var other : world.ids()) {
+            cut(victim, other, nanos);
+            cut(other, victim, nanos);
+        }
+    }
+
+    /** A restarted process is a new member of the cluster. The others lose their connections to the old member first. */
+    void restarts(NodeId node) {
+        world.nodes().forEach(other -> other.process().ifPresent(process -> process.network.lose(node)));
+    }
+
+    private void exchangeHeartbeats() {
+        var running = world.nodes().stream()
+                .filter(ShellNode::isUp)
+                .map(node -> node.process().orElseThrow().network)
+                .toList();
+        running.forEach(Endpoint::updateMembers);
+        running.forEach(endpoint -> world.nodes().forEach(endpoint::listenTo));
+        world.time.after(HEARTBEAT, this::exchangeHeartbeats);
+    }
+
+    /** The connections of one process. */
+    final class Endpoint implements PeerNetwork {
+        private final NodeId self;
+        private final HealthMonitor health;
+        private final FakeTransport data;
+
+        // These take the place of the threads that read from the replication connections, and from the data
+        // connections.
+        private final Executor raftReader;
+        private final Executor dataReader;
+
+        private Consumer<MessageBatch> receiver;
+
+        Endpoint(HealthMonitor health, VirtualProcess process) {
+            this.self = health.self();
+            this.health = health;
+            raftReader = process.newThread();
+            dataReader = process.newThread();
+            data = new FakeTransport(self, health.process());
+            data.network = this::sendData;
+            processes.put(self, health.process());
+            updateMembers();
+        }
+
+        @Override
+        public DataTransport data() {
+            return data;
+        }
+
+        @Override
+        public void start(Consumer<MessageBatch> receiver) {
+            this.receiver = receiver;
+        }
+
+        @Override
+        public void holdBulkUntil(CompletableFuture<?> done) {}
+
+        @Override
+        public void send(NodeId to, MessageBatch batch) {
+            byte[] message = PeerCodec.encode(batch);
+            if (message.length > SizeLimits.FRAME) {
+                throw world.failed("a message of " + message.length + " bytes would be dropped");
+            }
+            deliver(to, there -> there.raftReader.execute(() -> there.receiver.accept(PeerCodec.decode(message))));
+        }
+
+        /** Connections are lost now and then, and small messages overtake large ones. */
+        private void sendData(NodeId to, DataMessage message) {
+            var random = links.get(self, to).random;
+            if (message.hasResponse() && world.planted == ShellBug.RESPONSES_LOST && random.nextInt(100) == 0) {
+                return;
+            }
+            // A world has only a few snapshots, and most of them should have to resume.
+            int odds = message.getSnapshotResponse().hasChunk() ? 3 : message.hasSnapshotResponse() ? 15 : 300;
+            if (!world.isQuiet() && random.nextInt(odds) == 0) {
+                resetData(to);
+                deliver(to, there -> there.resetData(self));
+                return;
+            }
+            Runnable send =
+                    () -> deliver(to, there -> there.dataReader.execute(() -> there.data.receive(self, message)));
+            if (message.getRequest().hasWrite() || message.getSerializedSize() <= 64 << 10) {
+                send.run();
+            } else {
+                world.time.after(random.nextLong(5 * MILLI), send);
+            }
+        }
+
+        private void deliver(NodeId to, Consumer<Endpoint> arrive) {
+            if (to.equals(self)) {
+                arrive.accept(this);
+                return;
+            }
+            var link = links.get(self, to);
+            int jitter = link.random.nextInt(world.isQuiet() || link.random.nextInt(50) > 0 ? 500_000 : 60_000_000);
+            long now = world.time.nanos();
+            link.lastArrivalNanos = Math.max(link.lastArrivalNanos, now + world.distanceNanos + 50_000 + jitter);
+            world.time.after(link.lastArrivalNanos - now, () -> {
+                if (!link.isCut()) {
+                    world.node(to).process().ifPresent(process -> arrive.accept(process.network));
+                }
+            });
+        }
+
+        private void resetData(NodeId node) {
+            dataReader.execute(() -> data.loseConnectionTo(node));
+        }
+
+        private void listenTo(ShellNode other) {
+            var link = links.get(other.id, self);
+            if (other.id.equals(self)) {
+                health.tick();
+            } else if (other.isUp() && !link.isCut()) {
+                var sender = other.process().orElseThrow().health;
+                link.silentNanos = 0;
+                health.heard(other.id, sender.process(), sender.heartbeatFor(self));
+            } else if (link.silentNanos < DETECTION) {
+                link.silentNanos += HEARTBEAT;
+                if (link.silentNanos >= DETECTION) {
+                    lose(other.id);
+                }
+            }
+        }
+
+        private void lose(NodeId node) {
+            health.lost(node);
+            resetData(node);
+        }
+
+        /** The newest process of each node is a member, and is unreachable while it is silent. No member is ever downed. */
+        private void updateMembers() {
+            var members = new ArrayList<ClusterHealth.Member>();
+            processes.forEach((node, process) -> {
+                boolean responds = node.equals(self) || links.get(node, self).silentNanos < DETECTION;
+                var state = responds ? NodeState.UP : NodeState.UNREACHABLE;
+                members.add(new ClusterHealth.Member(node, process, node.value(), 0, state, members.size(), true));
+            });
+            if (!members.equals(health.members())) {
+                health.membersChanged(members);
+            }
+        }
+    }
+}

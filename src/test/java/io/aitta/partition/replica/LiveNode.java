@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
+import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -69,6 +70,18 @@ public final class LiveNode implements AutoCloseable {
     private static final Duration NEVER = Duration.ofDays(30);
     private static final long UNLIMITED_BYTES = 1L << 40;
 
+    /**
+     * {@link #close} stops the actors of the data plane, which starts a coordinated shutdown that is cut off at once. A
+     * hand-off of the node's shard that has begun by then would keep the node's next process from getting that shard.
+     */
+    private static final Config NO_GRACEFUL_EXIT = ConfigFactory.parseString(
+            """
+            pekko.coordinated-shutdown.phases {
+              cluster-sharding-shutdown-region.enabled = off
+              cluster-leave.enabled = off
+            }
+            """);
+
     public final NodeId id;
     /** The error of this node's wall clock. */
     volatile long clockErrorMillis;
@@ -110,6 +123,7 @@ public final class LiveNode implements AutoCloseable {
         var config = ConfigFactory.parseMap(
                         Map.of("aitta.journal.dir", dir.resolve("journal").toString()))
                 .withFallback(peers.roles())
+                .withFallback(NO_GRACEFUL_EXIT)
                 .withFallback(ConfigFactory.parseResources("cluster-in-a-test.conf"))
                 .withFallback(ConfigFactory.load());
         journal = Journal.open(config, JournalMetrics.none(), new Corruption());

@@ -60,6 +60,13 @@ class OldDiskTest {
         return node;
     }
 
+    /** The replica learns that n2 is back a little later than its node does, and rejects writes until then. */
+    private void awaitQuorum() {
+        n1.await("a primary that reaches n2", () -> n1.status(PARTITION)
+                .filter(status -> status.serving() && status.quorumReachable())
+                .isPresent());
+    }
+
     private void endSecondNode() {
         n2.close();
         n1.takeForDead(n2);
@@ -72,14 +79,14 @@ class OldDiskTest {
         endSecondNode();
         copy(dir.resolve("n2"), dir.resolve("then"));
         n2 = secondNode();
-        n1.await("a primary", () -> n1.isPrimary(PARTITION));
+        awaitQuorum();
         n1.write(PARTITION, "k", new byte[] {2});
         endSecondNode();
         delete(dir.resolve("n2"));
         copy(dir.resolve("then"), dir.resolve("n2"));
 
         n2 = secondNode();
-        n1.await("a primary", () -> n1.isPrimary(PARTITION));
+        awaitQuorum();
         n1.write(PARTITION, "other", new byte[] {3});
         long written = n1.status(PARTITION).orElseThrow().lastIndex().value();
         n2.await("all is here", () -> n2.replicas.get(PARTITION).appliedIndex() >= written);

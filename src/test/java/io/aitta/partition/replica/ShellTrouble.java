@@ -32,7 +32,9 @@ final class ShellTrouble {
     ShellTrouble(ShellWorld world, List<ShellNode> nodes) {
         this.world = world;
         this.nodes = nodes;
-        this.intervalNanos = (50 + world.random.nextInt(1_000)) * MILLI;
+        // Among frequent faults, few moves reach their end.
+        boolean isCalm = world.hasMoves && world.random.nextBoolean();
+        this.intervalNanos = (isCalm ? 4_000 : 50 + world.random.nextInt(1_000)) * MILLI;
         this.favourite = world.planted.shownBy == null ? anyKind() : world.planted.shownBy;
     }
 

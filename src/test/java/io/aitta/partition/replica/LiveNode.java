@@ -50,6 +50,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -99,8 +100,8 @@ public final class LiveNode implements AutoCloseable {
     public final PartitionRouter router;
     public final NodeAgentClient agents;
     private final DataPlane plane;
-    /** Also gets the responses from other nodes; null until {@link #replicaOn} is used. */
-    private volatile Requester observer;
+    /** Who gets the responses to the requests of {@link #replicaOn}, by correlation. */
+    private final Map<Long, Requester> requesters = new ConcurrentHashMap<>();
 
     public final ReplicaContext replicaContext;
 
@@ -211,11 +212,16 @@ public final class LiveNode implements AutoCloseable {
 
     private void observeResponses() {
         var copies = new FakeTransport(id, data.process());
-        new RequestTransport(copies, replicas, null).start(response -> observer.tell(response), node -> {});
+        new RequestTransport(copies, replicas, null)
+                .start(
+                        response -> requesters
+                                .getOrDefault(response.correlation(), ofRouter -> {})
+                                .tell(response),
+                        node -> {});
         data.listen(new DataTransport.Listener() {
             @Override
             public void receive(NodeId from, DataMessage message) {
-                if (message.hasResponse() && observer != null) {
+                if (message.hasResponse() && !requesters.isEmpty()) {
                     copies.receive(from, message);
                 }
             }
@@ -227,8 +233,9 @@ public final class LiveNode implements AutoCloseable {
 
     /** A replica, for requests that bypass the router. A request must not be forwarded back to this node. */
     ReplicaRefs.Ref replicaOn(PartitionId partition, NodeId node) {
-        return request -> {
-            observer = ((Replica.Request) request).replyTo();
+        return command -> {
+            var request = (Replica.Request) command;
+            requesters.put(request.correlation(), request.replyTo());
             replicaContext.peers().refs().of(partition, node).tell(request);
         };
     }

@@ -118,7 +118,7 @@ class UnseenMovesTest {
         // A node that does not know about the removal yet still sends its requests there.
         var probe = primary.kit.<Replica.Response>createTestProbe();
         other.replicaOn(P, other.id)
-                .tell(Requests.read(ReadLevel.STRONG, 20_000, probe.getRef(), 5, 0, FakeStore.gets("k")));
+                .tell(Requests.read(ReadLevel.STRONG, 20_000, probe.getRef(), Long.MAX_VALUE, 0, FakeStore.gets("k")));
         assertThat(probe.expectMessageClass(Replica.ReadValues.class, Duration.ofSeconds(20))
                         .strong())
                 .isTrue();

@@ -608,7 +608,7 @@
       </build>
     </profile>
     <profile>
-      <!-- mvn verify -Pslow: faults, more seeds, planted bugs, PostgreSQL. -->
+      <!-- mvn verify -Pslow: faults, planted bugs, PostgreSQL. -->
       <id>slow</id>
       <properties>
         <aitta.slow>true</aitta.slow>

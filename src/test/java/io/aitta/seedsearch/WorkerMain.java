@@ -29,8 +29,8 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 final class WorkerMain {
     static final String RESPONSE = "end-of-batch ";
 
-    /** A batch takes seconds of CPU time, and a minute at most. Elapsed time would be no measure on a busy machine. */
-    private static final Duration MAX_CPU_TIME = Duration.ofMinutes(15);
+    /** Most batches take seconds of CPU time, and the largest minimum a few minutes. Elapsed time would be no measure on a busy machine. */
+    private static final Duration MAX_CPU_TIME = Duration.ofMinutes(30);
 
     /** A test that could run gets CPU time while the watchdog, which has the same priority, wakes up this often. */
     private static final int MAX_IDLE_TICKS = 600;

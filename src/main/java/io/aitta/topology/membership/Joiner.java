@@ -390,7 +390,7 @@ public final class Joiner {
         long sentAt = now + 1;
         var asked = election.contactsWith(situation.calls().addressToJoin());
         if (fence.isLifted()) {
-            asked.removeAll(members);
+            asked.removeAll(MergeRule.addressesHere(clusterId(situation), situation.members()));
         } else {
             asked.addAll(members);
             asked.remove(settings.address());

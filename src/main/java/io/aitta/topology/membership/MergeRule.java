@@ -3,6 +3,7 @@ package io.aitta.topology.membership;
 import io.aitta.topology.Regions;
 import io.aitta.topology.membership.SeedElection.Announcement;
 import java.util.HashSet;
+import java.util.Set;
 
 /**
  * Decides which part gives way when two parts of one cluster run separately. Running clusters cannot be merged, so the
@@ -25,13 +26,22 @@ final class MergeRule {
     }
 
     private static boolean isElsewhere(Announcement other, String cluster, Members members) {
+        var here = addressesHere(cluster, members);
+        return other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
+    }
+
+    /**
+     * The members that count as this part of the cluster, and so need not be looked for elsewhere.
+     *
+     * <p>A node that knows no cluster id does not count unreachable members. They may have restarted elsewhere, or have removed
+     * this node. They would neither join this node nor send it heartbeats, so they would stay in its member list for ever.
+     */
+    static Set<String> addressesHere(String cluster, Members members) {
         var here = new HashSet<>(members.addresses());
         if (cluster.isEmpty()) {
-            // Do not count unreachable members as being here. Such a member may have restarted elsewhere. It would not
-            // join this node, which knows no cluster id, so its former process would stay in the member list for ever.
             here.removeAll(members.unreachable());
         }
-        return other.members() > 0 && !here.contains(other.address()) && !here.contains(other.oldest());
+        return here;
     }
 
     /**

@@ -149,6 +149,21 @@ class JoinerTest {
         assertThat(joiner.state()).isEqualTo(State.LEAVING);
     }
 
+    /** Without a cluster id, the node has no replication connections, over which it would learn of its removal. */
+    @Test
+    void aMemberThatWasRemovedBeforeItsFirstTopologyFindsItsClusterAgain() {
+        joiner = TestClusters.joiner("a", Topology.EMPTY, List.of("b", "c"), false);
+        belongTo("b", "c", "a");
+        assertThat(only(Greet.class, runFor(10 * SECOND))).isEmpty();
+
+        members = new Members(true, members.addresses(), Set.of("b:7401", "c:7401"), members.nodes(), members.oldest());
+
+        assertThat(only(Greet.class, runFor(3 * SECOND)))
+                .extracting(Greet::address)
+                .contains("b:7401", "c:7401");
+        assertThat(greeted(member("b", "old", 2))).containsExactly(new RestartToMerge(addressOf("b"), 2));
+    }
+
     @Test
     void aMajorityDoesNotGiveWay() {
         startAsMember(THREE, "a", "b");

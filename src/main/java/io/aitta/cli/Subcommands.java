@@ -6,7 +6,6 @@ import io.aitta.cli.keys.KeyCommands;
 import io.aitta.cli.node.ServeCommand;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -69,9 +68,6 @@ final class Subcommands {
     private static final Set<String> ONLY_AT_A_PROMPT = Set.of("use");
     private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "repl", "lock");
 
-    /** Commands that need the models of all other commands. */
-    private static final Set<String> NEED_ALL = Set.of("help", "completion");
-
     private Subcommands() {}
 
     /**
@@ -84,9 +80,13 @@ final class Subcommands {
                 group -> group.commands().forEach(command -> available.put(nameOf(command), () -> modelOf(command))));
         ALIASES.forEach(alias -> available.put(alias.name(), alias::commandLine));
         available.keySet().removeAll(prompt ? NOT_AT_A_PROMPT : ONLY_AT_A_PROMPT);
-        firstOperand(root.getCommandSpec(), words)
-                .filter(name -> available.containsKey(name) && !NEED_ALL.contains(name))
-                .ifPresent(name -> available.keySet().retainAll(Set.of(name)));
+        var operands = afterGlobalOptions(root.getCommandSpec(), words);
+        int names = operands.indexOf("help") == 0 ? 2 : 1;
+        var named = operands.stream().limit(names).toList();
+        // The script for completion is made from the models of all commands.
+        if (named.size() == names && available.keySet().containsAll(named) && !named.contains("completion")) {
+            available.keySet().retainAll(named);
+        }
         available.forEach((name, command) -> root.addSubcommand(name, command.get()));
     }
 
@@ -104,13 +104,13 @@ final class Subcommands {
         return command.getAnnotation(Command.class).name();
     }
 
-    /** Returns the first word after the global options; empty if there is none, or if --help comes before it. */
-    private static Optional<String> firstOperand(CommandSpec root, String... words) {
+    /** Returns the words after the global options; none if --help is among those options. */
+    private static List<String> afterGlobalOptions(CommandSpec root, String... words) {
         for (int i = 0; i < words.length; i++) {
             String[] nameAndValue = words[i].split("=", 2);
             OptionSpec option = root.optionsMap().get(nameAndValue[0]);
             if (option == null) {
-                return Optional.of(words[i]);
+                return List.of(words).subList(i, words.length);
             }
             if (option.usageHelp()) {
                 break;
@@ -119,6 +119,6 @@ final class Subcommands {
                 i += option.arity().min();
             }
         }
-        return Optional.empty();
+        return List.of();
     }
 }

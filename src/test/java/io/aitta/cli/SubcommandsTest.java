@@ -16,7 +16,7 @@ class SubcommandsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"--help get", "help get", "completion bash", "gte k", "-t get", "--unknown get"})
+    @ValueSource(strings = {"--help get", "help", "help gte", "completion bash", "gte k", "-t get", "--unknown get"})
     void theHelpAndErrorMessagesKnowAllSubcommands(String line) {
         assertThat(loadedFor(line)).contains("quickstart", "get", "table", "help");
     }

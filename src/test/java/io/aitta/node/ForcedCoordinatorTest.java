@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** What {@code --force-new-cluster} does to a table's coordinator. The keys a and b are in different partitions. */
 @Timeout(180)
-@Tag("nightly")
+@Tag("slow")
 class ForcedCoordinatorTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
     private static final NodeId SURVIVOR = new NodeId("n1");

@@ -37,7 +37,6 @@ class ImportAdviceTest extends LiveImportFixture {
     }
 
     @Test
-    @Tag("nightly")
     void aKeyThatDoesNotFitIsSkippedOnRequestAndDetachListsIt() throws IOException {
         var server = start(Current.VALKEY, "");
         follow(server).close();
@@ -77,7 +76,6 @@ class ImportAdviceTest extends LiveImportFixture {
     }
 
     @Test
-    @Tag("nightly")
     void anImportWhoseHistoryIsLostStartsAgainAfterAFlush() throws IOException {
         follow(start(Current.VALKEY, "")).close();
         var restarted = start(Current.VALKEY, "");

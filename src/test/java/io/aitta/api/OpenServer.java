@@ -2,6 +2,7 @@ package io.aitta.api;
 
 import static com.google.common.util.concurrent.Uninterruptibles.getUninterruptibly;
 
+import com.google.common.base.Suppliers;
 import com.google.protobuf.Any;
 import com.google.protobuf.Message;
 import com.typesafe.config.ConfigFactory;
@@ -28,6 +29,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
@@ -36,6 +38,9 @@ public final class OpenServer implements AutoCloseable {
     public static final GrpcSettings GRPC =
             new GrpcSettings(0, 4096, Duration.ofSeconds(5), Duration.ofSeconds(30), Duration.ofMinutes(2), 2 << 20);
     public static final LimitSettings LIMITS = new LimitSettings(1024, 524_288, 100, 1 << 20, 8, 32 << 20, 2, 2, 6);
+
+    /** Starting an actor system takes longer than most tests, so all servers share one. */
+    private static final Supplier<ActorSystem<?>> SHARED_SYSTEM = Suppliers.memoize(OpenServer::newSystem);
 
     public final FakePartitions partitions = new FakePartitions();
     public final FakeTopology topology = new FakeTopology();
@@ -57,7 +62,7 @@ public final class OpenServer implements AutoCloseable {
     }
 
     public OpenServer(GrpcSettings grpc, LimitSettings limits, PortSecurity protection) {
-        system = newSystem();
+        system = SHARED_SYSTEM.get();
         admission = new AdmissionControl(limits);
         topology.publish(FakeTopology.of(3, "default", 16));
         var services = new GrpcServer.Services(
@@ -86,9 +91,9 @@ public final class OpenServer implements AutoCloseable {
 
     /** A system with the threads that a node has for its clients. */
     public static ActorSystem<?> newSystem() {
-        var config = ConfigFactory.load(
-                ConfigFactory.parseString("pekko.loggers = [\"org.apache.pekko.event.slf4j.Slf4jLogger\"]")
-                        .withFallback(ConfigFactory.load().getConfig("aitta.client-system")));
+        var config = ConfigFactory.load(ConfigFactory.parseString(
+                        "pekko.daemonic = on, pekko.loggers = [\"org.apache.pekko.event.slf4j.Slf4jLogger\"]")
+                .withFallback(ConfigFactory.load().getConfig("aitta.client-system")));
         return ActorSystem.create(Behaviors.empty(), "server", config);
     }
 
@@ -112,8 +117,7 @@ public final class OpenServer implements AutoCloseable {
     public void close() throws ExecutionException, TimeoutException {
         channel.shutdownNow();
         getUninterruptibly(server.close(Duration.ofMillis(200)).toCompletableFuture(), 10, TimeUnit.SECONDS);
-        system.terminate();
-        getUninterruptibly(system.getWhenTerminated().toCompletableFuture(), 10, TimeUnit.SECONDS);
+        metrics.close();
     }
 
     /** A detail of an error, as the client sees it. */

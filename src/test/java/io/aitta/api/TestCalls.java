@@ -11,11 +11,14 @@ public final class TestCalls {
     public static final MetricsSettings SETTINGS =
             new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000);
 
+    /** For tests that read no metrics. Each instance listens to every garbage collection until it is closed. */
+    public static final Metrics METRICS = new Metrics(SETTINGS, Tracing.off(), "test");
+
     private TestCalls() {}
 
     public static Call within(Duration time) {
         long now = System.nanoTime();
-        var operation = new Metrics(SETTINGS, Tracing.off(), "test").requests().operation("test", Kind.OTHER);
+        var operation = METRICS.requests().operation("test", Kind.OTHER);
         return new Call(now + time.toNanos(), new RequestContext(operation, RequestIds.UNKNOWN, now));
     }
 }

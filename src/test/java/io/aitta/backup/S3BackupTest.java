@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.sun.net.httpserver.HttpServer;
+import io.aitta.ChildJvm;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.s3.S3Storage;
@@ -16,7 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Optional;
-import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -198,22 +199,14 @@ class S3BackupTest extends BackupFixture {
     void theLeftoversOfAKilledRunAreIgnoredAndThenRemoved() throws Exception {
         var table = createTable("t", 1).withDeadline(TIMEOUT);
         succeeds("backup create " + url + " -t t");
-        var random = new Random(1);
+        var random = new SplittableRandom(1);
         var value = new byte[1 << 20];
         for (int i = 0; i < 12; i++) {
             random.nextBytes(value);
             table.set(ByteString.copyFromUtf8("key-" + i), ByteString.copyFrom(value))
                     .await();
         }
-        var killed = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:TieredStopAtLevel=1",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        KilledMidway.class.getName(),
-                        endpoints(),
-                        url)
-                .redirectErrorStream(true);
+        var killed = ChildJvm.of(KilledMidway.class, endpoints(), url).redirectErrorStream(true);
         killed.environment().keySet().removeIf(name -> name.startsWith("AWS_"));
         killed.environment().putAll(s3.environment());
         var process = killed.start();
@@ -311,7 +304,7 @@ class S3BackupTest extends BackupFixture {
     @ValueSource(ints = {0, 100, S3Storage.PART_BYTES, S3Storage.PART_BYTES + 1, 4 * S3Storage.PART_BYTES + 1})
     void aFileIsReadAsItWasWrittenAndNeverReplaced(int size) throws IOException {
         var bytes = new byte[size];
-        new Random(size).nextBytes(bytes);
+        new SplittableRandom(size).nextBytes(bytes);
         String name = "file-" + size;
         try (var storage = S3Storage.open(url, s3.environment())) {
             try (var first = storage.create(name);

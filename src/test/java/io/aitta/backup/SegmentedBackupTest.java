@@ -127,7 +127,6 @@ class SegmentedBackupTest extends BackupFixture {
         for (boolean flushes : List.of(false, true)) {
             writeMixed(random, 3 * KEYS);
             var snapshots = new AtomicInteger();
-            var atLastSnapshot = new AtomicReference<Map<String, Object>>();
             source.beforeRead = request -> {
                 if (request.hasAfter()) {
                     return;
@@ -137,13 +136,14 @@ class SegmentedBackupTest extends BackupFixture {
                     writeMixed(random, 2 * KEYS);
                 }
                 writeMixed(random, 8);
-                atLastSnapshot.set(contentOf(redis));
             };
 
             backUp(source, 2 * SMALL_SEGMENT_BYTES);
 
             assertThat(snapshots).hasValueGreaterThan(3);
-            assertThat(restored(temporary, SegmentedBackupTest::contentOf)).isEqualTo(atLastSnapshot.get());
+            // Nothing was written after the last snapshot.
+            var atLastSnapshot = contentOf(redis);
+            assertThat(restored(temporary, SegmentedBackupTest::contentOf)).isEqualTo(atLastSnapshot);
         }
     }
 

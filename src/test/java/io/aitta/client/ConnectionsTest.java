@@ -11,6 +11,7 @@ import io.aitta.client.transport.Credentials;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Topology;
+import io.aitta.security.TestCa;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
@@ -18,23 +19,18 @@ import io.grpc.ServerInterceptor;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContext;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
-import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.KeyStore;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import javax.net.ssl.KeyManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -46,7 +42,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class ConnectionsTest extends SingleNodeFixture {
     private static final ByteString KEY = ByteString.copyFromUtf8("a");
-    private static final char[] PASSWORD = "changeit".toCharArray();
 
     @TempDir
     private Path dir;
@@ -153,7 +148,7 @@ class ConnectionsTest extends SingleNodeFixture {
         var proxy = encrypted();
         try (var client = AittaClient.builder()
                 .endpoints(proxy.endpoints())
-                .tls(dir.resolve("trusted.pem"))
+                .tls(dir.resolve("ca.crt"))
                 .token("s3cret")
                 .build()) {
             assertThat(client.table("default").set(KEY, KEY).await()).isEqualTo(1);
@@ -207,30 +202,12 @@ class ConnectionsTest extends SingleNodeFixture {
         }
     }
 
-    /** A proxy whose certificate is in trusted.pem. */
+    /** A proxy whose certificate authority is in ca.crt. */
     private GrpcProxy encrypted() throws Exception {
-        Path store = dir.resolve("node.p12");
-        String command = "-genkeypair -alias node -keyalg EC -dname CN=node -ext san=ip:127.0.0.1 -validity 2"
-                + " -storetype PKCS12 -storepass changeit -keystore";
-        var words = new ArrayList<String>();
-        words.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
-        words.addAll(List.of(command.split(" ")));
-        words.add(store.toString());
-        var process = new ProcessBuilder(words).redirectErrorStream(true).start();
-        String said = new String(process.getInputStream().readAllBytes());
-        assertThat(process.waitFor()).as(said).isZero();
-        var keys = KeyStore.getInstance("PKCS12");
-        try (InputStream in = Files.newInputStream(store)) {
-            keys.load(in, PASSWORD);
-        }
-        String base64 = Base64.getMimeEncoder()
-                .encodeToString(keys.getCertificate("node").getEncoded());
-        Files.writeString(
-                dir.resolve("trusted.pem"), "-----BEGIN CERTIFICATE-----\n" + base64 + "\n-----END CERTIFICATE-----\n");
-        var managers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        managers.init(keys, PASSWORD);
-        SslContext tls =
-                GrpcSslContexts.configure(SslContextBuilder.forServer(managers)).build();
+        var ca = new TestCa(dir, "node=127.0.0.1");
+        SslContext tls = GrpcSslContexts.forServer(
+                        ca.certificate("node").toFile(), ca.key("node").toFile())
+                .build();
         return proxy(1, server -> server.sslContext(tls));
     }
 

@@ -3,6 +3,7 @@ package io.aitta.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.ChildJvm;
 import io.aitta.common.NodeId;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,12 +91,7 @@ class DataDirectoryTest {
     }
 
     private Process startHolder() throws Exception {
-        return new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Holder.class.getName(),
-                        directory().toString())
+        return ChildJvm.of(Holder.class, directory().toString())
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
                 .start();
     }

@@ -3,6 +3,7 @@ package io.aitta.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.kenai.jffi.Library;
+import io.aitta.ChildJvm;
 import io.aitta.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,11 +26,7 @@ class LocaleTest {
                 "-f",
                 "ISO-8859-1",
                 dir.resolve(LOCALE).toString()));
-        var java = new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-cp",
-                System.getProperty("java.class.path"),
-                LocaleTest.class.getName());
+        var java = ChildJvm.of(LocaleTest.class);
         java.environment().put("LOCPATH", dir.toString());
         java.environment().put("LC_ALL", LOCALE);
         assertThat(run(java).lines()).endsWith("0.5 1.5 [0.5,2] 1 false 228", "the decimal point is ,");

@@ -15,8 +15,6 @@ import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.ConfigException;
 import io.aitta.config.GrpcSettings;
-import io.aitta.metrics.Metrics;
-import io.aitta.metrics.Tracing;
 import io.aitta.security.PortSecurity;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -65,7 +63,7 @@ class GrpcServerTest {
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
                 OpenServer::httpService,
                 () -> true,
-                new Metrics(TestCalls.SETTINGS, Tracing.off(), "test"));
+                TestCalls.METRICS);
         Throwable failure = catchThrowable(() -> GrpcServer.open(
                         system, host, settings, new AdmissionControl(OpenServer.LIMITS), PortSecurity.NONE, services)
                 .toCompletableFuture()

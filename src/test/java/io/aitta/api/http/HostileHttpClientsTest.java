@@ -139,7 +139,8 @@ class HostileHttpClientsTest {
     void unfinishedRequestsOnAllConnectionsDisplaceNeitherProbesNorAuthorizedClients() throws Exception {
         var authorized = send(UPLOAD + "0\r\n\r\n");
         assertThat(firstLine(authorized)).contains(" 200 ");
-        for (int i = 0; i < HttpServer.limits(open.system).getMaxConnections() + 20; i++) {
+        int maxConnections = HttpServer.limits(open.system).getMaxConnections();
+        for (int i = 0; i < maxConnections + 20; i++) {
             send(PROBE);
         }
         assertThat(firstLine(send(PROBE + "\r\n"))).contains(" 200 ");

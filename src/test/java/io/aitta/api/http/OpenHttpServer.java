@@ -8,8 +8,6 @@ import io.aitta.api.RequestRecorder;
 import io.aitta.api.TestCalls;
 import io.aitta.config.HttpSettings;
 import io.aitta.config.LimitSettings;
-import io.aitta.metrics.Metrics;
-import io.aitta.metrics.Tracing;
 import io.aitta.security.AuditLog;
 import java.io.IOException;
 import java.net.URI;
@@ -67,7 +65,7 @@ final class OpenHttpServer implements AutoCloseable {
                 guard,
                 new AuditLog(),
                 new AdmissionControl(LIMITS),
-                new RequestRecorder(new Metrics(TestCalls.SETTINGS, Tracing.off(), "test")),
+                new RequestRecorder(TestCalls.METRICS),
                 routes,
                 Duration.ofSeconds(5),
                 List.of(pages));

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -292,6 +293,9 @@ class LimitsDifferentialTest {
 
     /** Short, because the replies are not. */
     private static String differences(Object actual, Object expected) {
+        if (Objects.equals(actual, expected)) {
+            return "";
+        }
         String got = String.valueOf(actual);
         String wanted = String.valueOf(expected);
         return got.equals(wanted) ? "" : brief(got) + " instead of " + brief(wanted);

@@ -114,6 +114,8 @@ public final class OpenRedisServer implements AutoCloseable {
     @Override
     public void close() throws ExecutionException, TimeoutException {
         getUninterruptibly(server.close(Duration.ofSeconds(5)).toCompletableFuture(), 10, TimeUnit.SECONDS);
+        // A feed for tracking outlives its last client, and would poll the fake logs for as long as the JVM runs.
+        partitions.areLogsUnreachable = true;
         system.terminate();
         getUninterruptibly(system.getWhenTerminated().toCompletableFuture(), 10, TimeUnit.SECONDS);
         metrics.close();

@@ -88,7 +88,10 @@ public final class RespClient implements AutoCloseable {
 
     private String bytes(int length) {
         try {
-            var bytes = in.readNBytes(length + 2);
+            var bytes = new byte[length + 2];
+            if (in.readNBytes(bytes, 0, bytes.length) < bytes.length) {
+                throw new IOException("the connection was closed within a reply");
+            }
             return new String(bytes, 0, length, StandardCharsets.ISO_8859_1);
         } catch (IOException failure) {
             throw new UncheckedIOException(failure);

@@ -229,7 +229,8 @@ class ChangeWatchTest {
         for (int i = 0; i < 300; i++) {
             open.changes.set(partition(i % PARTITIONS), "k" + i, large);
         }
-        Eventually.holds(() -> assertThat(quick.events()).hasSize(300));
+        // Each failed hasSize would print megabytes of events.
+        Eventually.holds(() -> assertThat(quick.events().size()).isEqualTo(300));
         quick.cancel();
         Eventually.holds(() -> assertThat(open.changes.waiting()).isZero());
         int asked = open.changes.asked();
@@ -238,7 +239,7 @@ class ChangeWatchTest {
         }
         assertThat(open.changes.asked()).isEqualTo(asked);
         slow.request(10_000);
-        Eventually.holds(() -> assertThat(slow.events()).hasSize(400));
+        Eventually.holds(() -> assertThat(slow.events().size()).isEqualTo(400));
         for (int i = 0; i < PARTITIONS; i++) {
             int number = i;
             assertThat(slow.events().stream()
@@ -262,7 +263,7 @@ class ChangeWatchTest {
                     .build();
         }
         open.changes.apply(partition(1), changes);
-        Eventually.holds(() -> assertThat(watcher.events()).hasSize(40));
+        Eventually.holds(() -> assertThat(watcher.events().size()).isEqualTo(40));
         Eventually.holds(() -> assertThat(watcher.lastToken().isEmpty()).isFalse());
         var parts = watcher.seen.stream()
                 .filter(response -> response.getEventsCount() > 0)

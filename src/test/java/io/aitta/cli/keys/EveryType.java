@@ -85,13 +85,14 @@ public record EveryType(Jedis jedis) implements AutoCloseable {
     public Map<String, Object> content() {
         var content = new TreeMap<String, Object>();
         for (String key : jedis.keys("*")) {
-            content.put(key, List.of(jedis.type(key), Math.round(jedis.ttl(key) / 3600.0), value(key)));
+            String type = jedis.type(key);
+            content.put(key, List.of(type, Math.round(jedis.ttl(key) / 3600.0), value(key, type)));
         }
         return content;
     }
 
-    private Object value(String key) {
-        return switch (jedis.type(key)) {
+    private Object value(String key, String type) {
+        return switch (type) {
             case "hash" -> new TreeMap<>(jedis.hgetAll(key));
             case "set" -> new TreeSet<>(jedis.smembers(key));
             case "list" -> run("LRANGE " + key + " 0 -1");

@@ -3,6 +3,7 @@ package io.aitta.cli.keys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.ChildJvm;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.cli.Aitta;
@@ -135,16 +136,7 @@ class RedisFollowTest extends SingleNodeFixture {
     }
 
     private void followUntilKilled(String command, EveryType copy) throws IOException, InterruptedException {
-        var java = Stream.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                System.getProperty("java.class.path"),
-                Aitta.class.getName(),
-                "--endpoints",
-                endpoints());
-        var importer = new ProcessBuilder(
-                        Stream.concat(java, Stream.of(command.split(" "))).toList())
+        var importer = ChildJvm.of(Aitta.class, ("--endpoints " + endpoints() + " " + command).split(" "))
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
         try {

@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.ChildJvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -40,13 +41,10 @@ class NativeLibraryTest {
     }
 
     private void openStoreAndBeKilled(Path temporary) throws Exception {
-        var process = new ProcessBuilder(List.of(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-Djava.io.tmpdir=" + temporary,
-                        "-cp",
-                        System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")),
-                        Killed.class.getName(),
-                        dir.resolve("store").toString()))
+        var process = ChildJvm.of(
+                        List.of("-Djava.io.tmpdir=" + temporary),
+                        Killed.class,
+                        dir.resolve("store").toString())
                 .redirectErrorStream(true)
                 .redirectOutput(dir.resolve("output").toFile())
                 .start();

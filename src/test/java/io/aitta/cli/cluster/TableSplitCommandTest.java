@@ -46,10 +46,12 @@ class TableSplitCommandTest extends SingleNodeFixture {
     /** The keys a and b are in different halves of the slots. */
     @Test
     void theDryRunPredictsWhatOperatorsSeeAfterTheSplit() {
-        shell.runLine("table create t --manual-splits");
-        assertThat(shell.runLine("table split t --partitions 2 --dry-run").out())
+        // A node counts requests by table name, and keeps those of a dropped table for up to a second.
+        shell.runLine("table create predicted --manual-splits");
+        assertThat(shell.runLine("table split predicted --partitions 2 --dry-run")
+                        .out())
                 .contains("too few requests");
-        var table = aitta.client().table("t");
+        var table = aitta.client().table("predicted");
         for (int i = 0; i < 35; i++) {
             table.execute("SET", "a", "1").await();
             table.execute("MGET", "{a}1", "{a}2").await();
@@ -59,7 +61,7 @@ class TableSplitCommandTest extends SingleNodeFixture {
         Await.until(() -> "all requests are counted", LIMIT, () -> dryRun().contains("of the last 105 requests"));
         assertThat(dryRun()).contains("33.3 % of the last 105 requests would cross", "lower the throughput");
 
-        shell.runLine("table split t --partitions 2 --wait --within 60s");
+        shell.runLine("table split predicted --partitions 2 --wait --within 60s");
         String script = "return redis.call('incr', 'b')";
         assertThat(table.execute("EVAL", script, "1", "a").await().getInteger()).isEqualTo(3);
         assertThat(crossSlotTransaction().status()).isZero();
@@ -69,14 +71,14 @@ class TableSplitCommandTest extends SingleNodeFixture {
         assertThat(shell.runLine("slow-log").out())
                 .containsPattern("execute [0-9a-f]{40} +1 ")
                 .contains("transaction");
-        assertThat(shell.runLine("-t t info").out()).containsPattern("t +1.9 % +[1-9]");
+        assertThat(shell.runLine("-t predicted info").out()).containsPattern("predicted +1.9 % +[1-9]");
     }
 
     private String dryRun() {
-        return shell.runLine("table split t --partitions 2 --dry-run").out();
+        return shell.runLine("table split predicted --partitions 2 --dry-run").out();
     }
 
     private Shell.Result crossSlotTransaction() {
-        return shell.run("-t", "t", "txn", "--then", "set a 1", "--then", "set b 2");
+        return shell.run("-t", "predicted", "txn", "--then", "set a 1", "--then", "set b 2");
     }
 }

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -157,7 +158,9 @@ class TrackingFaultsTest {
                         .toArray(Change[]::new));
         set(PARENT, "last");
         witness.reply();
-        Await.until("everything is invalidated", () -> broadcast.reply().equals(Arrays.asList("invalidate", null)));
+        assertThat(Stream.generate(broadcast::reply).anyMatch(Arrays.asList("invalidate", null)::equals))
+                .as("everything is invalidated")
+                .isTrue();
     }
 
     private static String longKey(int number) {

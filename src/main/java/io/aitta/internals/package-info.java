@@ -14,6 +14,7 @@
  *   <li>{@code ClusterReachability}: the public events do not say which member cannot reach another. Check that
  *       subscribers to all cluster events still get the internal one, which Pekko's split brain resolver uses too.
  *   <li>{@code EventSourcing}: the Java API cannot turn off the publishing of events. Check whether it can now.
+ *   <li>{@code SilentShutdown}: no API stops a member without telling the others. Run {@code InProcessClusterIT}.
  *   <li>{@code TcpFraming} is in Pekko's own package, because it replaces Pekko's class: no setting or hook limits the
  *       frames of the cluster port. It is packaged in a jar of its own, which applications that embed a node do not
  *       get. Pekko 1.7.1 limits the length of a frame (apache/pekko#3525), but not the sum of incomplete frames, and

@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +46,8 @@ public final class AittaNode implements AutoCloseable {
     private final CompletableFuture<Optional<Throwable>> stopped = new CompletableFuture<>();
 
     private volatile Node node;
-    private volatile boolean isStopRequested;
+    /** How the node was last told to stop; empty until then. */
+    private volatile Optional<Consumer<Node>> stopRequest = Optional.empty();
 
     private AittaNode(Settings settings, DataDirectory directory, boolean isTemporary) {
         node = Node.start(settings, directory);
@@ -108,7 +110,7 @@ public final class AittaNode implements AutoCloseable {
             if (end instanceof Lifecycle.End.Stuck stuck) {
                 throw new IllegalStateException(stuck.message());
             }
-            if (isStopRequested || end instanceof Lifecycle.End.Stopped) {
+            if (stopRequest.isPresent() || end instanceof Lifecycle.End.Stopped) {
                 return;
             }
             if (end instanceof Lifecycle.End.Restart restart) {
@@ -119,10 +121,8 @@ public final class AittaNode implements AutoCloseable {
                 NodeStorage.reset(directory);
                 node = Node.start(settings, directory);
             }
-            if (isStopRequested) {
-                // The stop request may have gone to the previous instance.
-                node.stop();
-            }
+            // A stop request may have gone to the previous instance.
+            stopRequest.ifPresent(stop -> stop.accept(node));
         }
     }
 
@@ -212,14 +212,32 @@ public final class AittaNode implements AutoCloseable {
         return node;
     }
 
-    /** Starts a graceful shutdown, and returns immediately. */
-    void requestStop() {
-        isStopRequested = true;
-        node.stop();
+    /** Starts the graceful shutdown of {@link #close()}, and returns immediately. */
+    public void requestStop() {
+        request(Node::stop);
     }
 
-    /** Blocks until the node has stopped. Throws the cause if the stop was not requested. */
-    void awaitStop() {
+    private void request(Consumer<Node> stop) {
+        stopRequest = Optional.of(stop);
+        stop.accept(node);
+    }
+
+    /**
+     * Stops the node as a crash would, for tests. The node drops all its connections, transfers no primary, and does not
+     * leave the cluster or flush its store. No acknowledged write is lost: the next start replays the binlogs. When this
+     * returns, the node's ports and its data directory are free. Idempotent.
+     */
+    public void abort() {
+        request(Node::abort);
+        stopped.join();
+    }
+
+    /**
+     * Blocks until the node has stopped.
+     *
+     * @throws RuntimeException the cause, if the stop was not requested
+     */
+    public void awaitStop() {
         stopped.join().ifPresent(failure -> {
             Throwables.throwIfUnchecked(failure);
             throw new IllegalStateException("the node has failed: " + failure, failure);

@@ -49,6 +49,7 @@ record ClusterLink(
         var file = new ClusterFile(directory.path());
         var probe = new PortProbe(NodeSystem.requireKnownHost(node.host()), config.getString(SOURCE_HOST));
         var peers = base.opened(peerConnections(base.settings(), base.security()));
+        base.lifecycle().onAbort(peers::close);
         var system = NodeSystem.start(
                 base.storage().journal().overrides().withFallback(config),
                 node,

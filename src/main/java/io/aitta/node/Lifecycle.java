@@ -1,6 +1,7 @@
 package io.aitta.node;
 
 import io.aitta.health.Fault;
+import io.aitta.internals.SilentShutdown;
 import io.aitta.partition.replica.host.CriticalActors;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -9,6 +10,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -24,13 +26,13 @@ import org.slf4j.LoggerFactory;
  * How a {@link Node} stops, and why. A shutdown follows the steps of {@link GracefulStop}, and then leaves the cluster.
  * {@link #close} releases the resources.
  *
- * <p>Any thread may call {@link #leave}, {@link #expect}, {@link #shutDown}, {@link #isStopping} and {@link #awaitEnd}.
- * The other methods are for the thread that starts the node.
+ * <p>Any thread may call {@link #leave}, {@link #expect}, {@link #shutDown}, {@link #abort}, {@link #isStopping} and
+ * {@link #awaitEnd}. The other methods are for the thread that starts the node.
  */
 final class Lifecycle implements AutoCloseable {
     /** Why the node has stopped. */
     sealed interface End {
-        /** {@link Node#stop()} was called. */
+        /** {@link Node#stop()} or {@link Node#abort()} was called. */
         record Stopped() implements End {}
 
         /**
@@ -62,6 +64,9 @@ final class Lifecycle implements AutoCloseable {
         record ShutDownByPekko() implements State {}
 
         record Leaving(End how) implements State {}
+
+        /** The node stops without any step of a graceful shutdown. */
+        record Aborted() implements State {}
     }
 
     private static final Logger log = LoggerFactory.getLogger(Lifecycle.class);
@@ -72,6 +77,8 @@ final class Lifecycle implements AutoCloseable {
     private final CompletableFuture<End> end = new CompletableFuture<>();
     /** Resources to close, in reverse order, after the actor system has terminated. */
     private final List<AutoCloseable> opened = new ArrayList<>();
+
+    private final List<Runnable> abortSteps = new CopyOnWriteArrayList<>();
 
     /** Null until {@link #started}. */
     private @Nullable ActorSystem<Void> system;
@@ -89,13 +96,28 @@ final class Lifecycle implements AutoCloseable {
     }
 
     void onShutdown(GracefulStop stop) {
-        var shutdown = CoordinatedShutdown.get(system);
-        shutdown.addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "transfer primaries", () -> {
+        addGracefulStep(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "transfer primaries", () -> {
             state.updateAndGet(now -> now instanceof State.Running ? new State.ShutDownByPekko() : now);
             return stop.beforePortsClose();
         });
-        shutdown.addTask(
+        addGracefulStep(
                 CoordinatedShutdown.PhaseBeforeClusterShutdown(), "announce the leave", stop::beforeReplicasStop);
+    }
+
+    /** Pekko begins a coordinated shutdown even after an {@link #abort}, when it notices that its actors have stopped. */
+    private void addGracefulStep(String phase, String name, Supplier<CompletionStage<Done>> step) {
+        CoordinatedShutdown.get(system)
+                .addTask(
+                        phase,
+                        name,
+                        () -> state.get() instanceof State.Aborted
+                                ? CompletableFuture.completedFuture(Done.getInstance())
+                                : step.get());
+    }
+
+    /** Registers a step of {@link #abort}. The step must do no harm after {@link #close}. */
+    void onAbort(Runnable step) {
+        abortSteps.add(step);
     }
 
     /**
@@ -117,11 +139,10 @@ final class Lifecycle implements AutoCloseable {
     }
 
     void closeOnShutdown(String server, Function<Duration, CompletionStage<Done>> close) {
-        CoordinatedShutdown.get(system)
-                .addTask(
-                        CoordinatedShutdown.PhaseServiceUnbind(),
-                        "close the " + server + " server",
-                        () -> close.apply(CLOSE_TIMEOUT));
+        addGracefulStep(
+                CoordinatedShutdown.PhaseServiceUnbind(),
+                "close the " + server + " server",
+                () -> close.apply(CLOSE_TIMEOUT));
     }
 
     boolean isStopping() {
@@ -136,7 +157,14 @@ final class Lifecycle implements AutoCloseable {
 
     /** Sets the reason for a shutdown that Pekko or {@link #shutDown} is about to initiate. */
     void expect(End how) {
-        state.set(new State.Leaving(how));
+        state.updateAndGet(now -> now instanceof State.Aborted ? now : new State.Leaving(how));
+    }
+
+    /** Initiates a stop that other nodes and clients cannot tell from a crash. It cuts a graceful shutdown short. */
+    void abort() {
+        state.set(new State.Aborted());
+        SilentShutdown.begin(Objects.requireNonNull(system));
+        abortSteps.forEach(Runnable::run);
     }
 
     void shutDown() {
@@ -144,6 +172,9 @@ final class Lifecycle implements AutoCloseable {
     }
 
     private End exitReason() {
+        if (state.get() instanceof State.Aborted) {
+            return new End.Stopped();
+        }
         if (state.get() instanceof State.Leaving leaving) {
             return leaving.how();
         }

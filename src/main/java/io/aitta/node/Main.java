@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -91,18 +92,34 @@ public final class Main {
             signalled.thenRun(node::requestStop);
             node.awaitStop();
             return DONE;
-        } catch (ResourceUnavailableException rejected) {
-            return fail(REJECTED, rejected);
-        } catch (ConfigException | com.typesafe.config.ConfigException wrong) {
-            return fail(BAD_INPUT, wrong);
-        } catch (JournalException | StoreException | IllegalStateException | UncheckedIOException rejected) {
-            return fail(REJECTED, rejected);
-        } catch (RuntimeException | Error unforeseen) {
-            // Uncaught, this would kill only the current thread and leave the process hanging.
-            log.error("The node has failed with an unexpected error", unforeseen);
-            System.err.println("aitta: the node cannot run: " + unforeseen);
-            return REJECTED;
+        } catch (RuntimeException | Error failure) {
+            // Uncaught, an error would kill only the current thread and leave the process hanging.
+            return report(failure, System.err::println);
         }
+    }
+
+    /**
+     * Reports why a node has not started, or has stopped by itself.
+     *
+     * @param out gets the line for the operator
+     * @return the exit status, as {@link #run} describes it
+     */
+    public static int report(Throwable failure, Consumer<String> out) {
+        boolean isRejected = failure instanceof ResourceUnavailableException
+                || failure instanceof JournalException
+                || failure instanceof StoreException
+                || failure instanceof IllegalStateException
+                || failure instanceof UncheckedIOException;
+        if (isRejected
+                || failure instanceof ConfigException
+                || failure instanceof com.typesafe.config.ConfigException) {
+            log.debug("The node exits", failure);
+            out.accept("aitta: " + failure.getMessage());
+            return isRejected ? REJECTED : BAD_INPUT;
+        }
+        log.error("The node has failed with an unexpected error", failure);
+        out.accept("aitta: the node cannot run: " + failure);
+        return REJECTED;
     }
 
     /**
@@ -114,11 +131,5 @@ public final class Main {
             throw new ConfigException(
                     "AITTA_LOG_FORMAT is '" + format + "' in the environment; it can be plain (the default) or json");
         }
-    }
-
-    private static int fail(int status, Exception cause) {
-        log.debug("The node exits", cause);
-        System.err.println("aitta: " + cause.getMessage());
-        return status;
     }
 }

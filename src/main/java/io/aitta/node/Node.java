@@ -161,6 +161,11 @@ final class Node implements AutoCloseable {
         return frontend.health().readinessProblem();
     }
 
+    /** See {@link AittaNode#abort}. {@link #awaitEnd} waits for the end. */
+    void abort() {
+        lifecycle.abort();
+    }
+
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
     void stop() {
         lifecycle.leave(new End.Stopped());

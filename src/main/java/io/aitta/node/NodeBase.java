@@ -76,6 +76,7 @@ record NodeBase(
         var replicas = new LocalReplicas();
         var storage = lifecycle.opened(NodeStorage.open(settings, directory, metrics.journal(), replicas));
         preparation.accept(storage);
+        lifecycle.onAbort(storage.store()::skipFlushAtClose);
         var found = new Found(
                 Optional.of(forced).filter(recovery -> recovery.isDue(storage)),
                 storage.hasData(),

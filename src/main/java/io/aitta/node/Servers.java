@@ -86,6 +86,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 data.context().replicas().resources().heap());
         var clients = NodeSystem.startForClients(settings.config());
         lifecycle.opened(() -> NodeSystem.stop(clients));
+        lifecycle.onAbort(clients::terminate);
         CriticalActors.watchSystem(system, clients);
         PekkoHttpClasses.initialize();
         var grpc = await(GrpcServer.open(

@@ -18,6 +18,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -32,13 +33,13 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.opentest4j.TestAbortedException;
 
 /**
- * A JUnit 5 extension that gives tests a real Aitta: one node in the test's JVM, or a cluster of nodes in separate
- * JVMs, which the test can kill and restart. The nodes listen on free ports of 127.0.0.1 and keep their data in a
- * temporary directory.
+ * A JUnit 5 extension that gives tests a real Aitta: one node, or a cluster whose nodes the test can kill, restart and
+ * cut off. The nodes run in the test's JVM or in JVMs of their own, listen on free loopback ports, and keep their data in
+ * a temporary directory.
  *
  * <pre>{@code
  * @RegisterExtension
- * static final AittaExtension aitta = AittaExtension.cluster(3);
+ * static final AittaExtension aitta = AittaExtension.inProcessCluster(3);
  *
  * @Test
  * void survivesACrash() {
@@ -105,20 +106,34 @@ public final class AittaExtension
 
     /** One node in the test's JVM. The first node in a JVM takes some seconds to start. */
     public static AittaExtension inProcess() {
-        return new AittaExtension(new Deployment.Spec(0, Map.of(), List.of()), UnaryOperator.identity(), false);
+        return new AittaExtension(
+                new Deployment.Spec(0, Map.of(), Optional.empty(), false), UnaryOperator.identity(), false);
     }
 
     /**
-     * A cluster of nodes in separate JVMs, named n1, n2, and so on. Their gRPC ports must not use TLS.
+     * A cluster in the test's JVM, with nodes named n1, n2, and so on. They share the JVM's heap, and their gRPC ports must
+     * not use TLS.
      *
      * @param nodes at least 1; three survive the loss of one
      */
+    public static AittaExtension inProcessCluster(int nodes) {
+        return cluster(nodes, Optional.empty());
+    }
+
+    /**
+     * Like {@link #inProcessCluster}, but each node has a JVM of its own. That takes several times the CPU time, and is
+     * needed to {@linkplain TestNode#pause() pause} a node or to limit its heap.
+     */
     public static AittaExtension cluster(int nodes) {
+        return cluster(nodes, Optional.of(TestNode.DEFAULT_JVM_OPTIONS));
+    }
+
+    private static AittaExtension cluster(int nodes, Optional<List<String>> jvmOptions) {
         if (nodes < 1) {
             throw new IllegalArgumentException("a cluster needs at least one node, not " + nodes);
         }
         return new AittaExtension(
-                new Deployment.Spec(nodes, Map.of(), ForkedNode.DEFAULT_JVM_OPTIONS), UnaryOperator.identity(), false);
+                new Deployment.Spec(nodes, Map.of(), jvmOptions, false), UnaryOperator.identity(), false);
     }
 
     /** Sets a key of {@code reference.conf} on every node; see {@link io.aitta.node.AittaNode.Builder#set}. */
@@ -126,18 +141,38 @@ public final class AittaExtension
         var settings = new HashMap<>(spec.settings());
         settings.put(key, value.toString());
         return new AittaExtension(
-                new Deployment.Spec(spec.forks(), Map.copyOf(settings), spec.jvmOptions()), clientSettings, isShared);
+                new Deployment.Spec(spec.clusterSize(), Map.copyOf(settings), spec.jvmOptions(), spec.hasLinks()),
+                clientSettings,
+                isShared);
     }
 
     /**
-     * Replaces {@link ForkedNode#DEFAULT_JVM_OPTIONS}.
+     * Replaces {@link TestNode#DEFAULT_JVM_OPTIONS}.
+     *
+     * @throws IllegalStateException unless this is a {@link #cluster(int)}
+     */
+    public AittaExtension jvmOptions(String... options) {
+        if (spec.jvmOptions().isEmpty()) {
+            throw new IllegalStateException("this needs nodes in JVMs of their own: use AittaExtension.cluster(n)");
+        }
+        return new AittaExtension(
+                new Deployment.Spec(
+                        spec.clusterSize(), spec.settings(), Optional.of(List.of(options)), spec.hasLinks()),
+                clientSettings,
+                isShared);
+    }
+
+    /**
+     * Connects the nodes by {@link #links()} that a test can cut and delay. This needs Linux.
      *
      * @throws IllegalStateException if the node is {@link #inProcess()}
      */
-    public AittaExtension jvmOptions(String... options) {
-        requireForks();
+    public AittaExtension withLinks() {
+        requireCluster();
         return new AittaExtension(
-                new Deployment.Spec(spec.forks(), spec.settings(), List.of(options)), clientSettings, isShared);
+                new Deployment.Spec(spec.clusterSize(), spec.settings(), spec.jvmOptions(), true),
+                clientSettings,
+                isShared);
     }
 
     /** Configures the clients that this extension creates, for example with a token or TLS. */
@@ -230,9 +265,21 @@ public final class AittaExtension
      *
      * @throws IllegalStateException if the node is {@link #inProcess()}
      */
-    public List<ForkedNode> nodes() {
-        requireForks();
-        return List.copyOf(running().nodes().forks());
+    public List<TestNode> nodes() {
+        return List.copyOf(runningCluster().nodes());
+    }
+
+    /**
+     * The network between the nodes. It is whole and has no delay when a test begins. Do not close it.
+     *
+     * @throws IllegalStateException unless the extension was made {@link #withLinks()}
+     */
+    public Links links() {
+        if (!spec.hasLinks()) {
+            throw new IllegalStateException(
+                    "the nodes are connected directly: use AittaExtension.inProcessCluster(n).withLinks()");
+        }
+        return runningCluster().links();
     }
 
     /**
@@ -240,7 +287,7 @@ public final class AittaExtension
      *
      * @throws IllegalStateException if the node is {@link #inProcess()}, or no primary is elected within 30 s
      */
-    public ForkedNode primaryOf(String table, String key) {
+    public TestNode primaryOf(String table, String key) {
         var nodes = nodes();
         int slot = KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
         var described = client().admin()
@@ -271,10 +318,16 @@ public final class AittaExtension
                 + DEADLINE.toSeconds() + " s; is a majority of its nodes running?");
     }
 
-    private void requireForks() {
-        if (spec.forks() == 0) {
-            throw new IllegalStateException("this needs nodes in JVMs of their own: use AittaExtension.cluster(n)");
+    private void requireCluster() {
+        if (spec.clusterSize() == 0) {
+            throw new IllegalStateException(
+                    "this needs a cluster: use AittaExtension.inProcessCluster(n) or AittaExtension.cluster(n)");
         }
+    }
+
+    private Deployment.Cluster runningCluster() {
+        requireCluster();
+        return (Deployment.Cluster) running().nodes();
     }
 
     private Running running() {
@@ -379,11 +432,11 @@ public final class AittaExtension
         test.remove();
     }
 
-    /** Prints the end of each node's log, because the files are deleted with the nodes. */
+    /** Prints the end of each forked node's log, because the files are deleted with the nodes. */
     @Override
     public void handleTestExecutionException(ExtensionContext context, Throwable failure) throws Throwable {
-        if (!(failure instanceof TestAbortedException)) {
-            running().nodes().forks().forEach(node -> System.err.println(node.logTail()));
+        if (!(failure instanceof TestAbortedException) && spec.jvmOptions().isPresent()) {
+            nodes().forEach(node -> System.err.println(node.logTail()));
         }
         throw failure;
     }

@@ -8,21 +8,25 @@ import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** The running nodes behind an {@link AittaExtension}. */
 sealed interface Deployment {
     /**
      * What to start. Shared extensions with equal specifications share their nodes.
      *
-     * @param forks the number of nodes in separate JVMs; 0 for one node in this JVM
+     * @param clusterSize the number of {@link TestNode}s; 0 for a single {@link AittaNode}, in which no fault is injected
+     * @param jvmOptions those of each node's JVM; empty if the nodes run in this JVM
      */
-    record Spec(int forks, Map<String, String> settings, List<String> jvmOptions) {
+    record Spec(int clusterSize, Map<String, String> settings, Optional<List<String>> jvmOptions, boolean hasLinks) {
         /** Returns when all nodes are ready. After a failure nothing is left running. */
         Deployment start() {
-            return forks == 0 ? InProcess.start(this) : Forked.start(this);
+            return clusterSize == 0 ? SingleNode.start(this) : Cluster.start(this);
         }
     }
 
@@ -34,20 +38,17 @@ sealed interface Deployment {
 
     InetSocketAddress httpAddress();
 
-    /** The nodes that run in separate JVMs; empty for a node in this JVM. */
-    List<ForkedNode> forks();
-
     /** Reverts the faults that a test injected, and waits until all nodes are ready. */
     void recover();
 
     /** Stops the nodes, and deletes their data. */
     void close();
 
-    record InProcess(AittaNode node) implements Deployment {
-        static InProcess start(Spec spec) {
+    record SingleNode(AittaNode node) implements Deployment {
+        static SingleNode start(Spec spec) {
             var builder = AittaNode.builder();
             spec.settings().forEach(builder::set);
-            return new InProcess(builder.start().awaitReady(ForkedNode.READY_TIMEOUT));
+            return new SingleNode(builder.start().awaitReady(TestNode.READY_TIMEOUT));
         }
 
         @Override
@@ -71,13 +72,8 @@ sealed interface Deployment {
         }
 
         @Override
-        public List<ForkedNode> forks() {
-            return List.of();
-        }
-
-        @Override
         public void recover() {
-            node.awaitReady(ForkedNode.READY_TIMEOUT);
+            node.awaitReady(TestNode.READY_TIMEOUT);
         }
 
         @Override
@@ -86,40 +82,42 @@ sealed interface Deployment {
         }
     }
 
-    record Forked(List<ForkedNode> forks, Path directory) implements Deployment {
-        static Forked start(Spec spec) {
+    record Cluster(List<TestNode> nodes, Links links, Path directory) implements Deployment {
+        static Cluster start(Spec spec) {
             Path directory;
             try {
                 directory = Files.createTempDirectory("aitta-cluster-");
             } catch (IOException e) {
                 throw new UncheckedIOException("no temporary directory can be created for the nodes", e);
             }
-            var forked = new Forked(new ArrayList<>(), directory);
+            var cluster = new Cluster(new ArrayList<>(), new Links(), directory);
             try {
-                forked.launch(spec);
-                return forked;
+                cluster.launch(spec);
+                return cluster;
             } catch (RuntimeException | Error failure) {
-                forked.close();
+                cluster.close();
                 throw failure;
             }
         }
 
         private void launch(Spec spec) {
-            for (int i = 1; i <= spec.forks(); i++) {
+            for (int i = 1; i <= spec.clusterSize(); i++) {
                 String id = "n" + i;
-                forks.add(new ForkedNode(id, "127.0.0.1", directory.resolve(id), directory.resolve(id + ".log")));
+                String host = spec.hasLinks() ? "127.0.1." + i : "127.0.0.1";
+                nodes.add(new TestNode(id, host, directory.resolve(id), directory.resolve(id + ".log")));
             }
-            var seeds = forks.stream().map(ForkedNode::clusterAddress).toList();
-            var settings = spec.settings().entrySet().stream()
-                    .map(setting -> setting.getKey() + "=" + setting.getValue())
-                    .toList();
-            forks.forEach(node -> node.start(spec.jvmOptions(), seeds, settings));
-            ForkedNode.awaitReady(forks);
+            var seeds = nodes.stream().map(TestNode::clusterAddress).toList();
+            for (var node : nodes) {
+                var settings = new HashMap<String, String>(spec.hasLinks() ? links.attach(node) : Map.of());
+                settings.putAll(spec.settings());
+                node.start(spec.jvmOptions(), seeds, settings);
+            }
+            TestNode.awaitReady(nodes);
         }
 
         @Override
         public List<Endpoint> endpoints() {
-            return forks.stream().map(ForkedNode::endpoint).toList();
+            return nodes.stream().map(TestNode::endpoint).toList();
         }
 
         @Override
@@ -137,24 +135,28 @@ sealed interface Deployment {
             return firstAlive().httpAddress();
         }
 
-        private ForkedNode firstAlive() {
-            return forks.stream().filter(ForkedNode::isAlive).findFirst().orElse(forks.get(0));
+        private TestNode firstAlive() {
+            return nodes.stream().filter(TestNode::isAlive).findFirst().orElse(nodes.get(0));
         }
 
         @Override
         public void recover() {
-            for (var node : forks) {
+            links.heal();
+            links.delay(Duration.ZERO);
+            for (var node : nodes) {
                 node.resume();
                 if (!node.isAlive()) {
                     node.start();
                 }
             }
-            ForkedNode.awaitReady(forks);
+            TestNode.awaitReady(nodes);
         }
 
         @Override
         public void close() {
-            forks.forEach(ForkedNode::close);
+            TestNode.kill(nodes);
+            nodes.forEach(TestNode::close);
+            links.close();
             Directories.delete(directory);
         }
     }

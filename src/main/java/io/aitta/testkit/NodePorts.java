@@ -5,11 +5,11 @@ import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The six ports of a {@link ForkedNode}. */
+/** The six ports of a {@link TestNode}. */
 public record NodePorts(int grpc, int cluster, int replication, int http, int redis, int sentinel) {
     // Ports are chosen below the ephemeral range. In that range, an outgoing connection could take a node's port while
     // the node is down.
@@ -39,14 +39,20 @@ public record NodePorts(int grpc, int cluster, int replication, int http, int re
         }
     }
 
-    /** The options of {@code aitta serve} that set these ports. */
-    List<String> asOptions() {
-        return List.of(
-                "--grpc-port=" + grpc,
-                "--cluster-port=" + cluster,
-                "--replication-port=" + replication,
-                "--http-port=" + http,
-                "--redis-port=" + redis,
-                "--sentinel-port=" + sentinel);
+    /** The settings that give a node these ports. */
+    Map<String, String> asSettings() {
+        return Map.of(
+                "aitta.grpc.port",
+                "" + grpc,
+                "aitta.node.cluster-port",
+                "" + cluster,
+                "aitta.node.replication-port",
+                "" + replication,
+                "aitta.http.port",
+                "" + http,
+                "aitta.redis.port",
+                "" + redis,
+                "aitta.sentinel.port",
+                "" + sentinel);
     }
 }

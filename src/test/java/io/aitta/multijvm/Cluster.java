@@ -2,7 +2,6 @@ package io.aitta.multijvm;
 
 import io.aitta.Await;
 import io.aitta.LoopDisk;
-import io.aitta.cli.node.HugePages;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -11,11 +10,12 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Topology;
+import io.aitta.testkit.Links;
+import io.aitta.testkit.TestNode;
 import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
 import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,16 +31,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A cluster of real node processes on this machine, which tests can start, stop, kill and cut off from each other. Every
+ * A cluster of real nodes, in this JVM or forked, which tests can start, stop, kill and cut off from each other. Every
  * node has its own loopback address, with free ports on it. {@link Stage} creates clusters and cleans up after them.
  */
 final class Cluster implements AutoCloseable {
-    /**
-     * What a start of all nodes may take beyond the two minutes of a single node. Under load and beside another cluster,
-     * two cores have needed 210 s: the first node responded so late that a second one began the cluster too, and the two
-     * parts had to merge by a restart.
-     */
-    private static final Duration FULL_START_DELAY = Duration.ofMinutes(3);
 
     static final Duration READY_LIMIT = Duration.ofSeconds(120);
 
@@ -50,13 +44,19 @@ final class Cluster implements AutoCloseable {
     /**
      * @param nodes number of nodes; they are named n1, n2, ...
      * @param cuttable whether links can be cut; if not, nodes connect to each other directly
-     * @param jvm the options that size and tune the JVM of each node
+     * @param jvm the options that size and tune the JVM of each node; empty if the nodes run in this JVM
      * @param loopDisks whether each data directory is a {@link LoopDisk}
      * @param settings {@code aitta.*} keys with their values, as {@code key=value}
      */
-    record Plan(int nodes, boolean cuttable, List<String> jvm, boolean loopDisks, List<String> settings) {
+    record Plan(int nodes, boolean cuttable, Optional<List<String>> jvm, boolean loopDisks, List<String> settings) {
+        /** Nodes in this JVM. */
         static Plan of(int nodes) {
-            return new Plan(nodes, false, jvmOptions("256m"), false, List.of());
+            return new Plan(nodes, false, Optional.empty(), false, List.of());
+        }
+
+        /** Nodes in JVMs of their own, only for what needs an operating system: signals, disks, a firewall or a heap limit. */
+        static Plan forked(int nodes) {
+            return of(nodes).withHeap("256m");
         }
 
         Plan withCuttableLinks() {
@@ -69,12 +69,12 @@ final class Cluster implements AutoCloseable {
         }
 
         Plan withHeap(String size) {
-            return new Plan(nodes, cuttable, jvmOptions(size), loopDisks, settings);
+            return withJvmOptions(jvmOptions(size));
         }
 
         /** Replaces the options for a small JVM that starts quickly. */
         Plan withJvmOptions(List<String> options) {
-            return new Plan(nodes, cuttable, List.copyOf(options), loopDisks, settings);
+            return new Plan(nodes, cuttable, Optional.of(List.copyOf(options)), loopDisks, settings);
         }
 
         Plan with(String... more) {
@@ -132,33 +132,10 @@ final class Cluster implements AutoCloseable {
     NodeProcess create() {
         var id = "n" + ++created;
         String address = network + (10 + created);
-        var node = new NodeProcess(
-                id,
-                address,
-                plan.cuttable() ? behindLinks(address) : address,
-                dataDir.resolve(id),
-                logDir.resolve(id + ".log"));
-        openLinks(node);
+        var node = new NodeProcess(id, address, dataDir.resolve(id), logDir.resolve(id + ".log"));
+
         nodes.add(node);
         return node;
-    }
-
-    /** The address where a node listens for other nodes if their connections pass through {@link Links}. */
-    private static String behindLinks(String address) {
-        int last = address.lastIndexOf('.') + 1;
-        return address.substring(0, last) + (100 + Integer.parseInt(address.substring(last)));
-    }
-
-    private void openLinks(NodeProcess node) {
-        if (!plan.cuttable()) {
-            return;
-        }
-        try {
-            links.open(node.address, node.ports().cluster(), behindLinks(node.address));
-            links.open(node.address, node.ports().replication(), behindLinks(node.address));
-        } catch (IOException e) {
-            throw new UncheckedIOException("the links to " + node + " cannot be opened", e);
-        }
     }
 
     // ---- nodes and topology -------------------------------------------------------------------------------------
@@ -320,10 +297,7 @@ final class Cluster implements AutoCloseable {
     /** Returns when all nodes are ready. */
     Cluster start() {
         nodes.forEach(this::begin);
-        Await.isSo(
-                FULL_START_DELAY,
-                () -> !nodes.stream().allMatch(NodeProcess::isAlive)
-                        || nodes.stream().allMatch(NodeProcess::isReady));
+
         awaitReady(nodes);
         return this;
     }
@@ -338,13 +312,16 @@ final class Cluster implements AutoCloseable {
         if (plan.loopDisks()) {
             disks.computeIfAbsent(node, unmounted -> LoopDisk.mount(node.dataDir(), 1024));
         }
-        var jvm = new ArrayList<>(plan.jvm());
-        jvm.addAll(HugePages.option());
-        jvm.addAll(NodeClasses.options());
-        node.start(
-                jvm,
+        var settings = new ArrayList<String>();
+        if (plan.cuttable()) {
+            links.attach(node).forEach((key, value) -> settings.add(key + "=" + value));
+        }
+        settings.addAll(plan.with(moreSettings).settings());
+        node.begin(
+                plan.jvm().map(own -> Stream.concat(own.stream(), NodeClasses.options().stream())
+                        .toList()),
                 seeds.stream().map(NodeProcess::clusterAddress).toList(),
-                plan.with(moreSettings).settings());
+                settings);
     }
 
     static List<String> jvmOptions(String heap) {
@@ -373,7 +350,6 @@ final class Cluster implements AutoCloseable {
     /** Assigns other ports to a node, for its next start. */
     void move(NodeProcess node) {
         node.changePorts();
-        openLinks(node);
     }
 
     void awaitReady(List<NodeProcess> which) {
@@ -409,15 +385,13 @@ final class Cluster implements AutoCloseable {
     }
 
     void killAll() {
-        // In parallel, so that all are killed before we wait for the first to end.
-        nodes.parallelStream().forEach(NodeProcess::kill);
+        TestNode.kill(nodes);
     }
 
-    /** Sends SIGTERM, and returns when the process has exited by itself. Fails if its exit status is an error. */
+    /** Stops a node gracefully, and returns when it has exited. Fails if its exit status is an error. */
     void stop(NodeProcess node) {
         if (!allowedDelay.isZero()) {
-            node.resume();
-            ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroy);
+            node.requestStop();
             Await.isSo(allowedDelay, () -> !node.isAlive());
         }
         node.stop();
@@ -431,10 +405,10 @@ final class Cluster implements AutoCloseable {
         if (!plan.cuttable()) {
             throw new IllegalStateException("plan the cluster with cuttable links");
         }
-        links.cut(one.address, other.address);
+        links.cut(one, other);
     }
 
-    /** See {@link Links#delay}. Call it before the nodes start. */
+    /** See {@link Links#delay}. */
     Cluster withRoundTrip(Duration roundTrip) {
         if (!plan.cuttable()) {
             throw new IllegalStateException("plan the cluster with cuttable links");
@@ -445,7 +419,7 @@ final class Cluster implements AutoCloseable {
 
     /** Breaks all connections between two nodes; they may connect again at once. */
     void resetConnections(NodeProcess one, NodeProcess other) {
-        links.reset(one.address, other.address);
+        links.reset(one, other);
     }
 
     void heal() {

@@ -46,8 +46,8 @@ class ClusterCostIT {
     void measuresTheCostOfAnIdleClusterAndOfARepair() throws Exception {
         int nodes = Integer.getInteger("aitta.cost.nodes");
         // A dozen JVMs that start on a few cores pause for seconds. This does not change what they send.
-        var plan = Cluster.Plan.of(nodes);
-        var options = new ArrayList<>(plan.jvm());
+        var plan = Cluster.Plan.forked(nodes);
+        var options = new ArrayList<>(plan.jvm().orElseThrow());
         options.add("-Dpekko.cluster.failure-detector.acceptable-heartbeat-pause=8s");
         var cluster = stage.cluster(plan.withJvmOptions(options));
         cluster.nodes().forEach(node -> cluster.begin(node, cluster.nodes().subList(0, 3)));

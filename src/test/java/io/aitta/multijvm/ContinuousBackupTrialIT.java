@@ -79,7 +79,7 @@ class ContinuousBackupTrialIT {
     @Test
     void aFlushAndTheLossOfAllDisksCostSecondsOfWrites() throws Exception {
         s3 = new SeaweedFs(Files.createDirectory(dir.resolve("s3")));
-        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
+        var cluster = stage.cluster(Cluster.Plan.forked(3)).start();
         cluster.awaitWhole();
         s3.awaitReady();
         startWriters(cluster.client(Duration.ofSeconds(10)).table("default"));
@@ -151,7 +151,7 @@ class ContinuousBackupTrialIT {
     }
 
     private void restoresIntoANewCluster(long flushedMillis) {
-        var another = stage.shared(Cluster.Plan.of(3));
+        var another = stage.shared(Cluster.Plan.forked(3));
         var result = json(another, "restore " + LOCATION);
         var keys = keysOf(another, "default");
         var lost = writes(write -> write.sentMillis() > flushedMillis && !keys.contains(write.key()));

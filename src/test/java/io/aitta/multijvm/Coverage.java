@@ -20,7 +20,7 @@ final class Coverage {
      * node need not exit in time: JaCoCo's hook does not wait for the node's own.
      */
     static void save(NodeProcess node) {
-        if (AGENT.isPresent() && node.isAlive()) {
+        if (AGENT.isPresent() && node.isAlive() && node.isForked()) {
             ProcessHandle.of(node.pid()).ifPresent(process -> {
                 process.destroy();
                 process.onExit()

@@ -47,7 +47,7 @@ class DashboardPicturesIT {
 
     @Test
     void takesTheScreenshotsForTheReadme() {
-        var cluster = stage.cluster(Cluster.Plan.of(3)
+        var cluster = stage.cluster(Cluster.Plan.forked(3)
                         .with("aitta.slow-log.threshold=40ms", "aitta.replica.snapshot-bandwidth=1MiB"))
                 .start();
         cluster.awaitWhole();

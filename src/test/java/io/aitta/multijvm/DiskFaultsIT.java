@@ -40,7 +40,7 @@ class DiskFaultsIT {
     private static final long RESERVE_BYTES = 200 << 20;
     private static final int VALUE_BYTES = 64 << 10;
     private static final int ENTRIES_PER_REQUEST = 16;
-    private static final Cluster.Plan PLAN = Cluster.Plan.of(3)
+    private static final Cluster.Plan PLAN = Cluster.Plan.forked(3)
             .withLoopDisks()
             .with(
                     "aitta.health.hung-after=4 s",

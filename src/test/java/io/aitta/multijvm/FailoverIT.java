@@ -37,7 +37,7 @@ class FailoverIT {
 
     @BeforeEach
     void takeCluster() {
-        cluster = stage.shared(Cluster.Plan.of(3));
+        cluster = stage.shared(Cluster.Plan.forked(3));
         tableName = stage.ownTable();
     }
 

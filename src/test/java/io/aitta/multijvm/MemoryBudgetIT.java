@@ -72,7 +72,7 @@ class MemoryBudgetIT {
 
     @BeforeEach
     void startBystander() {
-        cluster = stage.shared(Cluster.Plan.of(3));
+        cluster = stage.shared(Cluster.Plan.forked(3));
         node = cluster.node(1);
         table = stage.ownTable();
         bystander = SteadyClient.on(cluster, table, Duration.ofSeconds(20));

@@ -68,7 +68,7 @@ class MigrationFaultsIT {
 
     @Test
     void aMoveCompletesOrRollsBackCleanlyAfterAPowerCutOfAnyNodeAtAnyStep() {
-        var cluster = stage.cluster(Cluster.Plan.of(4)
+        var cluster = stage.cluster(Cluster.Plan.forked(4)
                         .withLoopDisks()
                         .with(
                                 "aitta.orchestrator.repair-after=1h",

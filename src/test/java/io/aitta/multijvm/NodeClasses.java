@@ -118,9 +118,9 @@ final class NodeClasses {
             var recorded = cluster.node(1);
             var seeds = List.of(recorded.clusterAddress());
             var jvm = new ArrayList<>(Cluster.jvmOptions("256m"));
-            cluster.node(2).start(jvm, seeds, List.of());
+            cluster.node(2).begin(Optional.empty(), seeds, List.of());
             jvm.add("-XX:DumpLoadedClassList=" + list);
-            recorded.start(jvm, seeds, List.of());
+            recorded.begin(Optional.of(jvm), seeds, List.of());
             cluster.awaitWhole();
             Load.withRedis(cluster, "default", new Random(1), 2).close();
             Probes.awaitHealthy(recorded);

@@ -1,7 +1,8 @@
 package io.aitta.multijvm;
 
 import io.aitta.LiveFiles;
-import io.aitta.testkit.ForkedNode;
+import io.aitta.cli.node.HugePages;
+import io.aitta.testkit.TestNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -12,48 +13,61 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** A node of a {@link Cluster}: the test kit's node, with an address of its own and probes for its heap and disk. */
-final class NodeProcess extends ForkedNode {
+final class NodeProcess extends TestNode {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
 
     final String id;
     final String address;
-    private final String bindAddress;
+    private final Path logFile;
     private Optional<Path> patch = Optional.empty();
     private Optional<Path> previousJar = Optional.empty();
 
-    /**
-     * @param address the address that clients and other nodes use
-     * @param bindAddress the address where it listens for other nodes
-     */
-    NodeProcess(String id, String address, String bindAddress, Path dataDir, Path log) {
-        super(id, address, dataDir, log);
+    NodeProcess(String id, String address, Path dataDir, Path logFile) {
+        super(id, address, dataDir, logFile);
         this.id = id;
         this.address = address;
-        this.bindAddress = bindAddress;
+        this.logFile = logFile;
     }
 
-    @Override
-    protected void start(List<String> jvmOptions, List<String> seeds, List<String> settings) {
+    /**
+     * @param jvmOptions empty to run the node in this JVM. Another release is always forked
+     * @param settings each as {@code key=value}
+     */
+    void begin(Optional<List<String>> jvmOptions, List<String> seeds, List<String> settings) {
+        var all = new HashMap<String, String>();
+        all.put("pekko.remote.artery.advanced.tcp.outbound-client-hostname", address);
+        settings.stream().map(setting -> setting.split("=", 2)).forEach(parts -> all.put(parts[0], parts[1]));
+        var jvm = runsAnotherRelease()
+                ? jvmOptions.or(() -> Cluster.Plan.forked(1).jvm())
+                : jvmOptions;
+        start(jvm.map(this::withClassPath), seeds, all);
+    }
+
+    private boolean runsAnotherRelease() {
+        return patch.isPresent() || previousJar.isPresent();
+    }
+
+    private List<String> withClassPath(List<String> jvmOptions) {
         var options = new ArrayList<>(jvmOptions);
-        options.add("-Dpekko.remote.artery.bind.hostname=" + bindAddress);
-        options.add("-Dpekko.remote.artery.advanced.tcp.outbound-client-hostname=" + address);
         String classPath = previousJar.map(Path::toString).orElseGet(NodeClasses::classPath);
         options.addAll(List.of("-cp", patch.map(classes -> classes + ":").orElse("") + classPath));
-        if (patch.isPresent() || previousJar.isPresent()) {
+        options.addAll(HugePages.option());
+        if (runsAnotherRelease()) {
             // The CDS archive is of another class path. With it, the JVM would not even use the archive of the JDK.
             options.removeAll(NodeClasses.options());
         }
-        var all = new ArrayList<>(settings);
-        if (!bindAddress.equals(address)) {
-            // Links accepts connections for nodes that are down or cut off, so they would be awaited for a minute.
-            all.add("aitta.node.wait-for-peers=10s");
-        }
-        super.start(options, seeds, all);
+        return options;
+    }
+
+    @Override
+    public void start() {
+        NodeLogs.into(logFile, super::start);
     }
 
     /** @param classes replace those of this build from the next start on: see {@link NextRelease} */

@@ -29,7 +29,7 @@ class PausedNodeIT {
 
     @Test
     void aNodePausedUntilItsRemovalServesNoStaleReadAndRejoinsByItself() {
-        var cluster = stage.shared(Cluster.Plan.of(3));
+        var cluster = stage.shared(Cluster.Plan.forked(3));
         var table = stage.ownTable();
         try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             var paused = cluster.orchestrator();
@@ -68,7 +68,7 @@ class PausedNodeIT {
 
     @Test
     void aNodePausedSlightlyLongerThanItsLeaseReadsNothingStale() {
-        var cluster = stage.shared(Cluster.Plan.of(3));
+        var cluster = stage.shared(Cluster.Plan.forked(3));
         var table = stage.ownTable();
         try (var load = Load.on(cluster, table, stage.random()).withTransactions(stage.random())) {
             for (int i = 0; i < ROUNDS + (load.failures().isEmpty() ? SPARE_ROUNDS : 0); i++) {

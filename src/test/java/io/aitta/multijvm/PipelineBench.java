@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -51,7 +52,7 @@ final class PipelineBench {
         long seconds = Long.parseLong(args[1]);
         var which = List.of((args.length > 2 ? args[2] : "unary,sdk,stream").split(","));
         Path directory = Files.createTempDirectory("aitta-pipeline-bench");
-        try (var cluster = new Cluster(Cluster.Plan.of(nodes), directory, directory)) {
+        try (var cluster = new Cluster(Cluster.Plan.forked(nodes), directory, directory)) {
             startOptimized(cluster);
             var bench = new PipelineBench(cluster, seconds);
             for (boolean sets : new boolean[] {true, false}) {
@@ -79,7 +80,7 @@ final class PipelineBench {
                 "-Dlogback.configurationFile=multijvm-logback.xml",
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4");
         var seeds = cluster.nodes().stream().map(NodeProcess::clusterAddress).toList();
-        cluster.nodes().forEach(node -> node.start(jvm, seeds, List.of()));
+        cluster.nodes().forEach(node -> node.begin(Optional.of(jvm), seeds, List.of()));
         cluster.awaitWhole();
         cluster.nodes().forEach(node -> System.out.println(node + " is process " + node.pid()));
     }

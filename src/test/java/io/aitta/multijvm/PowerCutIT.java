@@ -8,14 +8,14 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * All nodes lose power at once, with the default journal on real file systems. Unlike {@code kill -9} alone, this discards the
  * page cache, so it fails if a write is acknowledged before its fsync.
  */
-@Timeout(600)
+@Timeout(360)
 class PowerCutIT {
     @RegisterExtension
     final Stage stage = new Stage();
 
     @Test
     void everyAcknowledgedWriteSurvivesAPowerCutOfAllNodes() {
-        var cluster = stage.cluster(Cluster.Plan.of(3).withLoopDisks().with("aitta.table.default-partitions=4"))
+        var cluster = stage.cluster(Cluster.Plan.forked(3).withLoopDisks().with("aitta.table.default-partitions=4"))
                 .start();
         try (var load = Load.on(cluster, "default", stage.random()).withTransactions(stage.random())) {
             cluster.killAll();

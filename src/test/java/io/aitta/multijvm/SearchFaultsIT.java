@@ -43,7 +43,7 @@ class SearchFaultsIT {
 
     @Test
     void everySearchIsCompleteAfterAKillACorruptFileAPowerCutAndASnapshot() throws IOException {
-        cluster = stage.cluster(Cluster.Plan.of(3).withLoopDisks().with("aitta.table.default-partitions=1"))
+        cluster = stage.cluster(Cluster.Plan.forked(3).withLoopDisks().with("aitta.table.default-partitions=1"))
                 .start();
         var admin = new AdminCommands(cluster);
         try (var redis = new RespClient(cluster.node(1).redisAddress())) {

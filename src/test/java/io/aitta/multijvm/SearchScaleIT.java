@@ -34,7 +34,7 @@ class SearchScaleIT {
         var jvm = Cluster.jvmOptions("1g").stream()
                 .filter(option -> !option.contains("SerialGC") && !option.contains("TieredStopAtLevel"))
                 .toList();
-        cluster = stage.cluster(Cluster.Plan.of(1).withJvmOptions(jvm).with("aitta.table.default-partitions=1"))
+        cluster = stage.cluster(Cluster.Plan.forked(1).withJvmOptions(jvm).with("aitta.table.default-partitions=1"))
                 .start();
         redis = new RespClient(cluster.node(1).redisAddress());
     }

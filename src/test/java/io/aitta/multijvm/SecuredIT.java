@@ -17,7 +17,6 @@ import io.aitta.proto.v1.Node;
 import io.aitta.security.TestCa;
 import io.aitta.security.TokenFile;
 import io.aitta.security.Tokens;
-import io.aitta.testkit.ForkedNode;
 import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -33,6 +32,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
@@ -80,9 +80,9 @@ class SecuredIT {
         var n2 = node("n2");
         var n3 = node("n3");
         var seeds = List.of(n1.clusterAddress(), n2.clusterAddress(), n3.clusterAddress());
-        n1.start(jvm(), seeds, settings(ca, "n1", tokens, ca));
-        n2.start(jvm(), seeds, settings(ca, "n2", tokens, ca));
-        n3.start(jvm(), seeds, settings(ca, "n3", tokens, ca));
+        n1.begin(Optional.empty(), seeds, settings(ca, "n1", tokens, ca));
+        n2.begin(Optional.empty(), seeds, settings(ca, "n2", tokens, ca));
+        n3.begin(Optional.empty(), seeds, settings(ca, "n3", tokens, ca));
 
         try (var ops = client(ca, n1, admin);
                 var reading = client(ca, n2, reader)) {
@@ -108,7 +108,7 @@ class SecuredIT {
 
             // The untrusted node trusts the nodes of the cluster, but they do not trust the untrusted node.
             var untrusted = node("s");
-            untrusted.start(jvm(), List.of(n1.clusterAddress()), settings(untrustedCa, "s", tokens, ca));
+            untrusted.begin(Optional.empty(), List.of(n1.clusterAddress()), settings(untrustedCa, "s", tokens, ca));
             Await.until("the untrusted node is rejected", Cluster.READY_LIMIT, () -> isRejected(untrusted));
             assertThat(ops.admin()
                             .listNodes(ListNodesRequest.getDefaultInstance())
@@ -418,14 +418,8 @@ class SecuredIT {
                 "aitta.security.node-tls.authorities=" + trusted.authority());
     }
 
-    private static List<String> jvm() {
-        var options = new ArrayList<>(ForkedNode.DEFAULT_JVM_OPTIONS);
-        options.addAll(NodeClasses.options());
-        return options;
-    }
-
     private NodeProcess node(String id) throws Exception {
-        var node = new NodeProcess(id, HOST, HOST, dir.resolve(id), dir.resolve(id + ".log"));
+        var node = new NodeProcess(id, HOST, dir.resolve(id), dir.resolve(id + ".log"));
         nodes.add(node);
         return node;
     }

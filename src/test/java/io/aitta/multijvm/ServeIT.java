@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -91,7 +92,7 @@ class ServeIT {
         var jvm = new ArrayList<>(Cluster.jvmOptions("256m"));
         jvm.addAll(NodeClasses.options());
         jvm.addAll(List.of("-Djdk.net.hosts.file=" + hosts, "-Djava.io.tmpdir=" + dir.resolve("none")));
-        node.start(jvm, List.of(node.clusterAddress()), List.of());
+        node.begin(Optional.of(jvm), List.of(node.clusterAddress()), List.of());
         cluster.awaitReady(List.of(node));
     }
 

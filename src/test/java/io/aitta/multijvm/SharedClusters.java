@@ -42,7 +42,7 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
 
     /** The clusters among which a test finds the one with this plan. */
     static SharedClusters of(ExtensionContext test, Cluster.Plan plan) {
-        if (test.getTags().contains("shared") && plan.equals(Cluster.Plan.of(3))) {
+        if (test.getTags().contains("shared") && plan.equals(Cluster.Plan.forked(3))) {
             return ofJvm();
         }
         var owner = test;

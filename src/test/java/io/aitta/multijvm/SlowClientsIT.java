@@ -68,7 +68,7 @@ class SlowClientsIT {
 
     @BeforeEach
     void serveAnother() {
-        cluster = stage.shared(FULL ? Cluster.Plan.of(3).withHeap("2g") : Cluster.Plan.of(3));
+        cluster = stage.shared(FULL ? Cluster.Plan.forked(3).withHeap("2g") : Cluster.Plan.forked(3));
         table = stage.ownTable();
         other = SteadyClient.on(cluster, table, Timing.allowed(Duration.ofSeconds(5)));
         heapBefore = heaps();

@@ -84,7 +84,7 @@ final class SoakCluster implements AutoCloseable {
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
         var store = new StoreSizing(memoryBytes, memoryBytes / 2);
-        var plan = Cluster.Plan.of(NODES)
+        var plan = Cluster.Plan.forked(NODES)
                 .withCuttableLinks()
                 .withJvmOptions(jvm)
                 .with(

@@ -283,7 +283,7 @@ public final class UpgradeTrial {
     /** A cluster with authentication, which users need. It is not started yet. */
     private Cluster newCluster(String name) {
         String authentication = "aitta.security.token-file=" + directory.resolve("tokens");
-        var plan = Cluster.Plan.of(NODES).withHeap("512m").with(authentication);
+        var plan = Cluster.Plan.forked(NODES).withHeap("512m").with(authentication);
         var created = new Cluster(plan, directory.resolve(name + "-data"), directory.resolve(name + "-logs"));
         created.allowDelay(TIMEOUT);
         created.authenticateWith(adminToken);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -44,12 +45,13 @@ class ForkedNodeIT {
     @Test
     void aNodeThatCannotStartShowsItsError() {
         readyNode();
-        var misspelt = new Deployment.Spec(1, Map.of("aitta.grpc.prot", "1"), ForkedNode.DEFAULT_JVM_OPTIONS);
+        var misspelt = new Deployment.Spec(
+                1, Map.of("aitta.grpc.prot", "1"), Optional.of(TestNode.DEFAULT_JVM_OPTIONS), false);
         assertThatThrownBy(misspelt::start)
                 .hasMessageContainingAll("n1 has exited with status 2", "did you mean aitta.grpc.port?");
     }
 
-    private static ForkedNode readyNode() {
+    private static TestNode readyNode() {
         var node = aitta.nodes().get(0);
         assertThat(node.isReady()).isTrue();
         return node;

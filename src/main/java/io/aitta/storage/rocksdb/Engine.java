@@ -29,6 +29,7 @@ import org.rocksdb.HistogramType;
 import org.rocksdb.IndexType;
 import org.rocksdb.LRUCache;
 import org.rocksdb.MutableColumnFamilyOptions;
+import org.rocksdb.MutableDBOptions;
 import org.rocksdb.Options;
 import org.rocksdb.Range;
 import org.rocksdb.ReadOptions;
@@ -125,6 +126,7 @@ final class Engine {
     private final ReadOptions readOptions = new ReadOptions();
     private final ReadOptions onlyCaches = new ReadOptions().setReadTier(ReadTier.BLOCK_CACHE_TIER);
     private final FlushOptions flushOptions = new FlushOptions().setWaitForFlush(true);
+    private volatile boolean flushesAtClose = true;
     /** The last error of a write or flush; null if there was none, or if {@link #writeProbe} has succeeded since. */
     private volatile @Nullable RocksDBException failure;
     /** The number of probe rows written by {@link #writeProbe}. Only one thread calls that method. */
@@ -554,12 +556,23 @@ final class Engine {
         return db.getLongProperty("rocksdb.total-sst-files-size");
     }
 
+    /** See {@link RocksStore#skipFlushAtClose}. */
+    void skipFlushAtClose() {
+        flushesAtClose = false;
+    }
+
     /** Waits for calls in progress, runs {@code first}, then flushes and closes the store. Idempotent. */
     void close(CloseGuard.Task first) {
         guard.close(() -> {
             try {
                 first.run();
-                flush();
+                if (flushesAtClose) {
+                    flush();
+                } else {
+                    db.setDBOptions(MutableDBOptions.builder()
+                            .setAvoidFlushDuringShutdown(true)
+                            .build());
+                }
             } finally {
                 reclaimer.stop();
                 db.close();

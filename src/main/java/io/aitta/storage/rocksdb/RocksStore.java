@@ -397,6 +397,11 @@ public final class RocksStore implements Store {
         return Longs.max(bytes);
     }
 
+    /** Makes {@link #close} lose what is only in memory, as a crash does. The binlogs have those changes. */
+    public void skipFlushAtClose() {
+        engine.skipFlushAtClose();
+    }
+
     @Override
     public void close() {
         engine.close(() -> {

@@ -2,6 +2,7 @@ package io.aitta.testkit;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.aitta.client.Endpoint;
 import io.aitta.common.SizeLimits;
 import io.grpc.ManagedChannel;
@@ -12,7 +13,6 @@ import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.ProcessBuilder.Redirect;
 import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -20,20 +20,25 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node in a separate JVM, which a test can kill, pause and restart. It runs {@code aitta serve} from the test's class
- * path, always with the same data directory and ports, and exits when the test's JVM does, unless it is paused then.
+ * A node of a test cluster, which a test can kill, stop and restart, always with the same data directory and ports. It
+ * runs in the test's JVM, or is <em>forked</em>: it runs in a JVM of its own, and can then be paused too.
  *
  * <p>Methods that wait throw {@link IllegalStateException} after a timeout or an interrupt. Thread-safe, but only one
  * thread at a time should start or stop a node.
  */
-public class ForkedNode {
+public class TestNode {
     /** The JVM options for a small node that starts quickly, at the cost of peak throughput. */
     public static final List<String> DEFAULT_JVM_OPTIONS =
             List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
@@ -43,7 +48,7 @@ public class ForkedNode {
 
     private static final int DIAGNOSIS_TIMEOUT_MILLIS = 2_000;
 
-    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(25);
+    private static final Duration EXIT_TIMEOUT = Duration.ofMinutes(1);
     private static final long POLL_MILLIS = 50;
     private static final int LOG_TAIL_LINES = 60;
     /**
@@ -57,15 +62,16 @@ public class ForkedNode {
     private final Path logFile;
     private volatile NodePorts ports;
 
-    @SuppressWarnings("NullAway.Init") // set by the first start
-    private volatile List<String> command;
+    /** Repeats the last start; null before the first. */
+    private volatile @Nullable Supplier<NodeRun> launcher;
 
-    private volatile @Nullable Process process;
-    private volatile boolean isPaused;
+    /** The current or last run; null before the first start. */
+    private volatile @Nullable NodeRun run;
+
     private @Nullable ManagedChannel channel;
 
     /** Chooses free ports, but starts nothing. Tests get their nodes from {@link AittaExtension#nodes()}. */
-    protected ForkedNode(String id, String host, Path dataDir, Path logFile) {
+    protected TestNode(String id, String host, Path dataDir, Path logFile) {
         this.id = id;
         this.host = host;
         this.dataDir = dataDir;
@@ -78,6 +84,11 @@ public class ForkedNode {
     /** The node's name in the topology: n1, n2, and so on. */
     public String id() {
         return id;
+    }
+
+    /** The IP address at which clients and other nodes reach this node. */
+    public String host() {
+        return host;
     }
 
     public Path dataDir() {
@@ -133,7 +144,7 @@ public class ForkedNode {
         }
     }
 
-    /** Chooses other ports for the next {@link #start(List, List, List)}. */
+    /** Chooses other ports for the next {@link #start(Optional, List, Map)}. */
     protected void changePorts() {
         closeChannel();
         ports = NodePorts.free(host);
@@ -142,33 +153,23 @@ public class ForkedNode {
     // ---- starting -----------------------------------------------------------------------------------------------
 
     /**
-     * Starts the process, and returns at once.
+     * Starts the node, and returns at once.
      *
-     * @param jvmOptions may replace the class path with {@code -cp}
+     * @param jvmOptions those of a forked node, which may replace the class path with {@code -cp}; empty to run the node
+     *     in this JVM
      * @param seeds the {@link #clusterAddress()} of each seed node
-     * @param settings configuration overrides, each as {@code key=value}
+     * @param settings configuration overrides
      */
-    protected void start(List<String> jvmOptions, List<String> seeds, List<String> settings) {
-        var words = new ArrayList<String>();
-        words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        // As in the launcher: a small common pool would start a thread for every stage of a CompletableFuture.
-        words.add("-Djava.util.concurrent.ForkJoinPool.common.parallelism=4");
-        words.addAll(List.of("-cp", System.getProperty("java.class.path")));
-        words.addAll(jvmOptions);
-        words.addAll(List.of("io.aitta.cli.Aitta", "serve"));
-        words.addAll(List.of("--node-id", id, "--data-dir", dataDir.toString(), "--host", host));
-        words.addAll(portOptions());
-        words.addAll(List.of("--seeds", String.join(",", seeds)));
-        settings.forEach(setting -> words.addAll(List.of("-D", setting)));
-        words.addAll(
-                List.of("--stop-with", Long.toString(ProcessHandle.current().pid())));
-        command = words;
+    protected void start(Optional<List<String>> jvmOptions, List<String> seeds, Map<String, String> settings) {
+        var all = new HashMap<>(settings);
+        all.putAll(ports.asSettings());
+        all.put("aitta.node.id", id);
+        all.put("aitta.node.data-dir", dataDir.toString());
+        all.put("aitta.node.host", host);
+        all.put("aitta.node.seeds", String.join(",", seeds));
+        launcher = () ->
+                jvmOptions.isPresent() ? new ForkedRun(jvmOptions.get(), all, logFile) : new InProcessRun(all, logFile);
         start();
-    }
-
-    /** The options of {@code aitta serve} that set the node's ports, each as {@code --name-port=NUMBER}. */
-    private List<String> portOptions() {
-        return ports.asOptions();
     }
 
     /**
@@ -183,12 +184,7 @@ public class ForkedNode {
         }
         try {
             Files.createDirectories(logFile.getParent());
-            process = new ProcessBuilder(command)
-                    .redirectErrorStream(true)
-                    .redirectOutput(Redirect.appendTo(logFile.toFile()))
-                    .start();
-            process.getOutputStream().close();
-            isPaused = false;
+            run = requireNonNull(launcher, "the node has never been started").get();
         } catch (IOException e) {
             throw new UncheckedIOException("node " + id + " cannot be started", e);
         }
@@ -224,16 +220,16 @@ public class ForkedNode {
      * Waits until all given nodes are ready. Fails as soon as any of them exits, because the others may be waiting for
      * it.
      */
-    static void awaitReady(List<? extends ForkedNode> nodes) {
+    static void awaitReady(List<? extends TestNode> nodes) {
         long deadline = System.nanoTime() + READY_TIMEOUT.toNanos();
-        for (ForkedNode node : nodes) {
+        for (TestNode node : nodes) {
             while (!node.isReady()) {
-                nodes.forEach(ForkedNode::requireAlive);
+                nodes.forEach(TestNode::requireAlive);
                 if (System.nanoTime() - deadline >= 0) {
                     // Show the state of all nodes, because the cause may be on another node.
                     throw new IllegalStateException(
                             "node " + node.id + " is not ready after " + READY_TIMEOUT.toSeconds() + " s\n"
-                                    + nodes.stream().map(ForkedNode::diagnosis).collect(Collectors.joining("\n")));
+                                    + nodes.stream().map(TestNode::diagnosis).collect(Collectors.joining("\n")));
                 }
                 try {
                     TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
@@ -267,86 +263,99 @@ public class ForkedNode {
 
     private void requireAlive() {
         if (!isAlive()) {
-            throw failure("has exited with status " + startedProcess().exitValue());
+            throw failure("has exited with status " + awaitExit());
         }
     }
 
     // ---- faults -------------------------------------------------------------------------------------------------
 
-    /** Whether the node's process exists, paused or not. */
+    /** Whether the node is running or paused. */
     public boolean isAlive() {
-        return process != null && process.isAlive();
+        var last = run;
+        return last != null && !last.exit().isDone();
     }
 
-    /** The id of the node's current or last process. */
+    /** Whether the node runs, or has last run, in a JVM of its own. */
+    public boolean isForked() {
+        return run instanceof ForkedRun;
+    }
+
+    /**
+     * The id of the node's current or last process.
+     *
+     * @throws IllegalStateException unless the node {@link #isForked()}
+     */
     public long pid() {
-        return startedProcess().pid();
+        return forkedRun().pid();
     }
 
-    private Process startedProcess() {
-        return requireNonNull(process, "the node has never been started");
+    private NodeRun lastRun() {
+        return requireNonNull(run, "the node has never been started");
     }
 
-    /** Crashes the node with SIGKILL, and returns when the process is gone. Does nothing if it is not running. */
-    public void kill() {
-        if (process != null) {
-            // Not interruptible, because this also cleans up after a test that has timed out.
-            process.destroyForcibly().onExit().join();
+    private ForkedRun forkedRun() {
+        if (lastRun() instanceof ForkedRun forked) {
+            return forked;
         }
+        throw new IllegalStateException("node " + id
+                + " runs in the test's JVM, but this needs a process of its own: use AittaExtension.cluster(n)");
     }
 
-    /** Stops the node gracefully with SIGTERM, so that it transfers its primaries first, and waits until it has exited. */
+    /**
+     * Crashes the node, and returns when it is gone. Does nothing if it is not running. A forked node gets SIGKILL; for any
+     * other, see {@link io.aitta.node.AittaNode#abort()}.
+     */
+    public void kill() {
+        kill(List.of(this));
+    }
+
+    /** Crashes several nodes at the same time, as {@link #kill()} does. */
+    public static void kill(List<? extends TestNode> nodes) {
+        List<TestNode> running = nodes.stream().filter(TestNode::isAlive).collect(Collectors.toList());
+        running.forEach(node -> node.lastRun().kill());
+        running.forEach(TestNode::awaitExit);
+    }
+
+    /** Begins to {@link #stop()} the node, and returns at once. */
+    public void requestStop() {
+        lastRun().requestStop();
+    }
+
+    /** Stops the node gracefully, as SIGTERM does, so that it transfers its primaries first. Waits until it has exited. */
     public void stop() {
-        resume();
-        startedProcess().destroy();
+        requestStop();
         int status = awaitExit();
         if (status != 0 && status != EXIT_AFTER_EARLY_SIGTERM) {
             throw failure("has exited with status " + status + " instead of stopping gracefully");
         }
     }
 
-    /** Waits up to 25 s until the process has exited, and returns its exit status. */
+    /** Waits up to a minute until the node has exited, and returns the exit status that {@code aitta serve} documents. */
     public int awaitExit() {
         try {
-            if (!startedProcess().waitFor(EXIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-                throw failure("has not exited after " + EXIT_TIMEOUT.toSeconds() + " s");
-            }
-            return startedProcess().exitValue();
-        } catch (InterruptedException e) {
-            throw interrupted(e);
+            // Not interruptible, because this also cleans up after a test that has timed out.
+            return Uninterruptibles.getUninterruptibly(lastRun().exit(), EXIT_TIMEOUT);
+        } catch (TimeoutException e) {
+            throw failure("has not exited after " + EXIT_TIMEOUT.toSeconds() + " s");
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("node " + id + " has failed", e.getCause());
         }
     }
 
-    /** Freezes the node with SIGSTOP, like a long garbage collection or a silent network failure. */
+    /**
+     * Freezes the node with SIGSTOP, like a long garbage collection or a silent network failure.
+     *
+     * @throws IllegalStateException unless the node is running and {@link #isForked()}
+     */
     public void pause() {
-        signal("STOP");
-        isPaused = true;
+        requireAlive();
+        forkedRun().pause();
     }
 
     /** Ends a {@link #pause()}. Does nothing if the node is not paused. */
     public void resume() {
-        if (isPaused && isAlive()) {
-            signal("CONT");
-        }
-        isPaused = false;
-    }
-
-    private void signal(String name) {
-        // Never signal a process that has exited, because its pid may have been reused.
-        requireAlive();
-        try {
-            // Use the shell builtin, because minimal images have no kill executable.
-            var kill = new ProcessBuilder("sh", "-c", "kill -" + name + " " + pid())
-                    .redirectErrorStream(true)
-                    .start();
-            if (kill.waitFor() != 0) {
-                throw new IllegalStateException("SIG" + name + " cannot be sent to node " + id + ": "
-                        + new String(kill.getInputStream().readAllBytes(), StandardCharsets.UTF_8));
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException("SIG" + name + " cannot be sent to node " + id, e);
-        } catch (InterruptedException e) {
-            throw interrupted(e);
+        if (run instanceof ForkedRun forked) {
+            forked.resume();
         }
     }
 
@@ -358,7 +367,10 @@ public class ForkedNode {
 
     // ---- its log ------------------------------------------------------------------------------------------------
 
-    /** Everything that the node has printed since its first start. */
+    /**
+     * Everything that the node has printed since its first start. A node in the test's JVM logs through the test's SLF4J, and
+     * prints only why it has exited by itself.
+     */
     public String log() {
         try {
             return Files.exists(logFile) ? new String(Files.readAllBytes(logFile), StandardCharsets.UTF_8) : "";

@@ -1,0 +1,19 @@
+package io.aitta.internals;
+
+import org.apache.pekko.actor.ActorSystemImpl;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.remote.RARP;
+import org.apache.pekko.remote.RARP$;
+import org.apache.pekko.remote.artery.ArteryTransport;
+
+/** Terminates a member of a cluster so that the other members see a crash. Pekko's own ways to stop all say goodbye. */
+public final class SilentShutdown {
+    private SilentShutdown() {}
+
+    /** Closes the connections to other members, and then stops all actors without a coordinated shutdown. Never blocks. */
+    public static void begin(ActorSystem<?> system) {
+        var remoting = (RARP) RARP$.MODULE$.get(system.classicSystem());
+        ((ArteryTransport) remoting.provider().transport()).killSwitch().abort(ArteryTransport.ShutdownSignal$.MODULE$);
+        ((ActorSystemImpl) system.classicSystem()).finalTerminate();
+    }
+}

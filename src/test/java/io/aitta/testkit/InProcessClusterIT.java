@@ -1,0 +1,107 @@
+package io.aitta.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.aitta.Await;
+import io.aitta.storage.rocksdb.RocksStore;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Some tests leave the cluster broken. Each must find it ready. */
+@Timeout(360)
+class InProcessClusterIT {
+    /** Without checkpoints, only a graceful stop flushes the store. */
+    @RegisterExtension
+    static final AittaExtension aitta =
+            AittaExtension.inProcessCluster(3).withLinks().set("aitta.store.checkpoint-interval", "1h");
+
+    @Test
+    void aKilledNodeDoesNotLeaveTheClusterOrFlushItsStore() {
+        var table = aitta.createTable(1);
+        table.increment("visits", 1).await();
+        var victim = aitta.primaryOf(table.name(), "visits");
+        var witness = aitta.nodes().stream()
+                .filter(node -> node != victim)
+                .findFirst()
+                .orElseThrow();
+        long version = table.set("unflushed", "kept").await();
+
+        victim.kill();
+
+        Await.until("another node finds it unreachable", () -> unreachableFrom(witness)
+                .contains(victim.clusterAddress()));
+        try (var store = RocksStore.open(victim.dataDir().resolve("store"), 8 << 20, 4 << 20)) {
+            assertThat(store.partitions())
+                    .filteredOn(partition -> partition.table().equals(table.name()))
+                    .allMatch(partition -> store.replica(partition).applyState().getRevision() < version);
+        }
+        assertThat(table.increment("visits", 1).await().value()).isEqualTo(2);
+    }
+
+    @Test
+    void acknowledgedWritesSurviveTheCrashOfAllNodes() {
+        var table = aitta.client().table("default");
+        table.set("greeting", "hello").await();
+
+        TestNode.kill(aitta.nodes());
+        aitta.nodes().forEach(TestNode::start);
+        aitta.nodes().forEach(TestNode::awaitReady);
+
+        assertThat(table.get("greeting").await().orElseThrow().utf8()).isEqualTo("hello");
+    }
+
+    @Test
+    void theMajorityReplacesAPrimaryThatIsCutOff() {
+        var primary = aitta.primaryOf("default", "cut");
+
+        aitta.links().isolate(primary);
+
+        Await.until("the node has noticed that it is alone", () -> !primary.isReady());
+        assertThat(aitta.client().table("default").increment("cut", 1).await().value())
+                .isOne();
+    }
+
+    @Test
+    void aDelayAppliesToOpenConnections() {
+        var table = aitta.client().table("default");
+        table.set("far", "no").await();
+
+        aitta.links().delay(Duration.ofMillis(200));
+
+        long begun = System.nanoTime();
+        table.set("far", "yes").await();
+        assertThat(Duration.ofNanos(System.nanoTime() - begun)).isGreaterThan(Duration.ofMillis(175));
+    }
+
+    @Test
+    void misuseIsExplained() {
+        assertThatThrownBy(aitta.nodes().get(0)::pause).hasMessageContaining("use AittaExtension.cluster(n)");
+        assertThatThrownBy(AittaExtension.inProcessCluster(3)::links).hasMessageContaining("withLinks()");
+        var misspelt = new Deployment.Spec(1, Map.of("aitta.grpc.prot", "1"), Optional.empty(), false);
+        assertThatThrownBy(misspelt::start)
+                .hasMessageContainingAll("n1 has exited with status 2", "did you mean aitta.grpc.port?");
+    }
+
+    /** What Pekko Cluster on a node says about the members that it cannot reach. A member that has left is not among them. */
+    private static String unreachableFrom(TestNode node) {
+        var members = URI.create("http://" + node.host() + ":" + node.ports().http() + "/cluster/members");
+        try (var in = members.toURL().openStream()) {
+            return new ObjectMapper()
+                    .readTree(in)
+                    .get("unreachable")
+                    .findValuesAsText("node")
+                    .toString();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

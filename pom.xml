@@ -43,8 +43,9 @@
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
     <pekko.version>1.7.0</pekko.version>
-    <!-- Take 1.4, whose parsers are stricter, as soon as the build can resolve its BOM and its pekko-http-spray-json. -->
-    <pekko.http.version>1.3.0</pekko.http.version>
+    <!-- 1.4 fixes published advisories, but its BOM and its spray-json module, which Pekko Management needs, could not be resolved. -->
+    <pekko.http.version>1.4.2</pekko.http.version>
+    <pekko.http.bom.version>1.3.0</pekko.http.bom.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
     <pekko.management.version>1.1.1</pekko.management.version>
@@ -99,7 +100,7 @@
       <dependency>
         <groupId>org.apache.pekko</groupId>
         <artifactId>pekko-http-bom_${scala.binary.version}</artifactId>
-        <version>${pekko.http.version}</version>
+        <version>${pekko.http.bom.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -139,6 +140,9 @@
         <scope>import</scope>
       </dependency>
       <!-- Several libraries pull older releases of these. -->
+      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
+      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-core_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
+      <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-parsing_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>org.scala-lang</groupId><artifactId>scala-library</artifactId><version>${scala.version}</version></dependency>
       <dependency><groupId>org.scala-lang</groupId><artifactId>scala-reflect</artifactId><version>${scala.version}</version></dependency>
       <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId><version>${protobuf.version}</version></dependency>

@@ -1,19 +1,12 @@
 package io.aitta.common;
 
-import java.util.Locale;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
+import com.google.common.base.CaseFormat;
 
 /**
  * Converts between full and short names of the public API's enum constants. The full name is prefixed with the enum's
  * name, as in {@code ROLE_PRIMARY}; the short name omits the prefix.
  */
 public final class ApiEnums {
-    private static final Pattern BETWEEN_WORDS = Pattern.compile("(?<=[a-z])(?=[A-Z])");
-
-    /** By the enum's name. Encoding a topology converts several constants for each node and each move. */
-    private static final Map<String, String> PREFIXES = new ConcurrentHashMap<>();
 
     private ApiEnums() {}
 
@@ -33,7 +26,6 @@ public final class ApiEnums {
     }
 
     private static String prefixOf(String type) {
-        return PREFIXES.computeIfAbsent(
-                type, name -> BETWEEN_WORDS.matcher(name).replaceAll("_").toUpperCase(Locale.ROOT) + "_");
+        return CaseFormat.UPPER_CAMEL.to(CaseFormat.UPPER_UNDERSCORE, type) + "_";
     }
 }

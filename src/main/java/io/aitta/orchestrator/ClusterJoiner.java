@@ -37,7 +37,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
-import org.apache.pekko.cluster.typed.JoinSeedNodes;
+import org.apache.pekko.cluster.typed.Join;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 
@@ -348,8 +348,12 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         }
     }
 
+    /**
+     * Not through Pekko's seed nodes: the member would compare the two configurations for each attempt, which takes its
+     * heartbeat thread 0.3 s of CPU time. On a busy machine, the attempts then time out faster than they are handled.
+     */
     private void join(Address address) {
-        cluster.manager().tell(new JoinSeedNodes(List.of(address)));
+        cluster.manager().tell(new Join(address));
     }
 
     private void probe(String address) {

@@ -544,7 +544,8 @@
         <configuration>
           <redirectTestOutputToFile>${aitta.quiet}</redirectTestOutputToFile>
           <statelessTestsetInfoReporter><disable>${aitta.quiet}</disable></statelessTestsetInfoReporter>
-          <argLine>${aitta.test.jvm}</argLine>
+          <!-- Up to six nodes share this heap. -->
+          <argLine>${aitta.test.jvm} -Xmx2g</argLine>
           <includes><include>**/*IT.java</include></includes>
           <groups>${aitta.its}</groups>
           <excludedGroups>${aitta.excluded}</excludedGroups>
@@ -626,32 +627,27 @@
             <artifactId>maven-failsafe-plugin</artifactId>
             <executions>
               <execution>
-                <!-- Two classes at a time: one computes while the other waits for a timeout or a single process. -->
+                <!-- Clusters in the tests' JVMs, three classes at a time: some compute while the others wait for a timeout. -->
                 <id>default</id>
                 <configuration>
-                  <forkCount>2</forkCount>
-                  <excludedGroups>alone | shared | ${aitta.excluded}</excludedGroups>
+                  <forkCount>3</forkCount>
+                  <excludedGroups>alone | forked | ${aitta.excluded}</excludedGroups>
                 </configuration>
               </execution>
               <execution>
-                <!-- Each fork starts one cluster for all of these tests. Beside other tests, that cluster would waste CPU time. -->
-                <id>shared</id>
+                <!-- Nodes in JVMs of their own, whose starts would starve other clusters. -->
+                <id>forked</id>
                 <goals><goal>integration-test</goal></goals>
                 <configuration>
                   <forkCount>2</forkCount>
-                  <groups>shared &amp; !alone</groups>
+                  <groups>forked</groups>
                 </configuration>
               </execution>
               <execution>
                 <!-- Tests that take all CPU time, or in which no node may pause. The goal 'verify' above reports their failures too. -->
                 <id>alone</id>
                 <goals><goal>integration-test</goal></goals>
-                <configuration><groups>alone &amp; !shared</groups></configuration>
-              </execution>
-              <execution>
-                <id>alone-shared</id>
-                <goals><goal>integration-test</goal></goals>
-                <configuration><groups>alone &amp; shared</groups></configuration>
+                <configuration><groups>alone</groups></configuration>
               </execution>
             </executions>
           </plugin>

@@ -46,7 +46,7 @@ final class AdminCommands {
     }
 
     private <T> T ask(Function<AdminBlockingStub, T> request) {
-        var ready = new ArrayList<NodeProcess>();
+        var ready = new ArrayList<ClusterNode>();
         Await.until("some node is ready", TIMEOUT, () -> {
             cluster.nodes().stream()
                     .filter(node -> node.isAlive() && node.isReady())
@@ -58,17 +58,17 @@ final class AdminCommands {
         return request.apply(AdminGrpc.newBlockingStub(node.channel()).withDeadlineAfter(20, TimeUnit.SECONDS));
     }
 
-    void drain(NodeProcess node) {
+    void drain(ClusterNode node) {
         ask(admin ->
                 admin.drainNode(DrainNodeRequest.newBuilder().setNode(node.id).build()));
     }
 
-    void remove(NodeProcess node) {
+    void remove(ClusterNode node) {
         ask(admin ->
                 admin.removeNode(RemoveNodeRequest.newBuilder().setNode(node.id).build()));
     }
 
-    void declareLost(NodeProcess node) {
+    void declareLost(ClusterNode node) {
         ask(admin -> admin.removeNode(
                 RemoveNodeRequest.newBuilder().setNode(node.id).setForce(true).build()));
     }
@@ -217,7 +217,7 @@ final class AdminCommands {
     }
 
     /** How many replicas, of all tables, the node has according to the topology. */
-    long replicasOn(NodeProcess node) {
+    long replicasOn(ClusterNode node) {
         return groupsOf(cluster.topology())
                 .flatMap(partition -> partition.getReplicasList().stream())
                 .map(Replica::getNode)

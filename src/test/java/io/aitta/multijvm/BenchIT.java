@@ -9,14 +9,12 @@ import io.aitta.bench.BenchStore;
 import io.aitta.bench.Workload;
 import io.aitta.client.AittaClient;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The benchmark runs against a real cluster without errors or missing keys. Its speed is printed, not checked. */
 @Timeout(360)
-@Tag("shared")
 class BenchIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     /** A run measures nothing if the batches of its warm-up outlast it, which happens while the JVMs are cold. */
@@ -39,7 +37,7 @@ class BenchIT {
     private void run(Cluster cluster, String table, boolean pipelining, Workload workload, int seconds)
             throws Exception {
         try (var client = AittaClient.builder()
-                .endpoints(cluster.nodes().stream().map(NodeProcess::endpoint).toList())
+                .endpoints(cluster.nodes().stream().map(ClusterNode::endpoint).toList())
                 .deadline(TIMEOUT)
                 .pipelining(pipelining)
                 .build()) {

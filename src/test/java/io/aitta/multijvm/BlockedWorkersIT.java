@@ -73,7 +73,7 @@ class BlockedWorkersIT {
         assertThat(connect(victim).call("RPOP", "jobs")).isNull();
     }
 
-    private RespClient blockedAt(NodeProcess node) {
+    private RespClient blockedAt(ClusterNode node) {
         var worker = connect(node);
         String id = worker.call("CLIENT", "ID").toString();
         worker.send("BRPOP", "jobs", "0");
@@ -83,7 +83,7 @@ class BlockedWorkersIT {
         return worker;
     }
 
-    private RespClient connect(NodeProcess node) {
+    private RespClient connect(ClusterNode node) {
         var client =
                 new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
         opened.add(client);

@@ -6,7 +6,6 @@ import io.aitta.config.Directories;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -62,7 +61,6 @@ class BootstrapIT {
     }
 
     @Test
-    @Tag("shared")
     void aNodeIsAliveButNotReadyUntilItsMajorityReturns() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var n1 = cluster.node(1);

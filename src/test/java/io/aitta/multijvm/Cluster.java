@@ -89,11 +89,11 @@ final class Cluster implements AutoCloseable {
     private final Path logDir;
     private final String network;
     private int created;
-    private final List<NodeProcess> nodes = new ArrayList<>();
-    private final List<NodeProcess> left = new ArrayList<>();
+    private final List<ClusterNode> nodes = new ArrayList<>();
+    private final List<ClusterNode> left = new ArrayList<>();
     private final List<AittaClient> clients = new ArrayList<>();
     private final Links links = new Links();
-    private final Map<NodeProcess, LoopDisk> disks = new HashMap<>();
+    private final Map<ClusterNode, LoopDisk> disks = new HashMap<>();
 
     /** See {@link #allowDelay}. */
     private Duration allowedDelay = Duration.ZERO;
@@ -129,10 +129,10 @@ final class Cluster implements AutoCloseable {
     }
 
     /** Adds a node that is not started yet. */
-    NodeProcess create() {
+    ClusterNode create() {
         var id = "n" + ++created;
         String address = network + (10 + created);
-        var node = new NodeProcess(id, address, dataDir.resolve(id), logDir.resolve(id + ".log"));
+        var node = new ClusterNode(id, address, dataDir.resolve(id), logDir.resolve(id + ".log"));
 
         nodes.add(node);
         return node;
@@ -140,7 +140,7 @@ final class Cluster implements AutoCloseable {
 
     // ---- nodes and topology -------------------------------------------------------------------------------------
 
-    List<NodeProcess> nodes() {
+    List<ClusterNode> nodes() {
         return nodes;
     }
 
@@ -150,20 +150,20 @@ final class Cluster implements AutoCloseable {
     }
 
     /** @param number from 1 */
-    NodeProcess node(int number) {
+    ClusterNode node(int number) {
         return nodes.get(number - 1);
     }
 
-    NodeProcess node(String id) {
+    ClusterNode node(String id) {
         return nodes.stream().filter(node -> node.id.equals(id)).findFirst().orElseThrow();
     }
 
     /** The file system of a node that has been started {@link Plan#withLoopDisks}. */
-    LoopDisk diskOf(NodeProcess node) {
+    LoopDisk diskOf(ClusterNode node) {
         return disks.get(node);
     }
 
-    List<NodeProcess> allBut(NodeProcess one) {
+    List<ClusterNode> allBut(ClusterNode one) {
         return nodes.stream().filter(node -> node != one).toList();
     }
 
@@ -173,7 +173,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** The newest topology that one of these nodes knows. Asks again while none of them responds in time. */
-    Topology topology(List<NodeProcess> asked) {
+    Topology topology(List<ClusterNode> asked) {
         var known = new ArrayList<Topology>();
         Await.until("some node tells the topology", Duration.ofSeconds(20), () -> {
             asked.forEach(node -> topologyOf(node).ifPresent(known::add));
@@ -183,7 +183,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** The topology as a node knows it; empty if the node does not respond. */
-    Optional<Topology> topologyOf(NodeProcess node) {
+    Optional<Topology> topologyOf(ClusterNode node) {
         if (!node.isAlive()) {
             return Optional.empty();
         }
@@ -199,11 +199,11 @@ final class Cluster implements AutoCloseable {
         }
     }
 
-    NodeProcess orchestrator() {
+    ClusterNode orchestrator() {
         return node(topology().getOrchestratorNode());
     }
 
-    NodeProcess withMostPrimaries() {
+    ClusterNode withMostPrimaries() {
         var byNode = topology().getPartitionsList().stream()
                 .flatMap(partition -> primaryOf(partition).stream())
                 .collect(Collectors.groupingBy(id -> id, Collectors.counting()));
@@ -214,7 +214,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** Waits until the first partition of a table has a primary, and returns its node. */
-    NodeProcess primaryOfTable(String table) {
+    ClusterNode primaryOfTable(String table) {
         var found = new ArrayList<String>();
         Await.until(table + " has a primary", () -> {
             topology().getPartitionsList().stream()
@@ -228,7 +228,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** The number of primaries on a node, in all tables. */
-    int primariesOn(NodeProcess node) {
+    int primariesOn(ClusterNode node) {
         return (int) topology().getPartitionsList().stream()
                 .filter(partition -> primaryOf(partition).equals(Optional.of(node.id)))
                 .count();
@@ -263,9 +263,9 @@ final class Cluster implements AutoCloseable {
         return client(deadline, nodes);
     }
 
-    AittaClient client(Duration deadline, List<NodeProcess> known) {
+    AittaClient client(Duration deadline, List<ClusterNode> known) {
         var builder = AittaClient.builder()
-                .endpoints(known.stream().map(NodeProcess::endpoint).toList())
+                .endpoints(known.stream().map(ClusterNode::endpoint).toList())
                 .deadline(deadline);
         token.ifPresent(builder::token);
         var client = builder.build();
@@ -289,7 +289,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** Removes a node from {@link #nodes()}. Its process may still run; {@link #close()} stops it. */
-    void forget(NodeProcess node) {
+    void forget(ClusterNode node) {
         nodes.remove(node);
         left.add(node);
     }
@@ -303,12 +303,12 @@ final class Cluster implements AutoCloseable {
     }
 
     /** Starts a node with its existing data directory, without waiting until it is ready. */
-    void begin(NodeProcess node) {
+    void begin(ClusterNode node) {
         begin(node, nodes);
     }
 
     /** @param seeds in this order */
-    void begin(NodeProcess node, List<NodeProcess> seeds, String... moreSettings) {
+    void begin(ClusterNode node, List<ClusterNode> seeds, String... moreSettings) {
         if (plan.loopDisks()) {
             disks.computeIfAbsent(node, unmounted -> LoopDisk.mount(node.dataDir(), 1024));
         }
@@ -320,7 +320,7 @@ final class Cluster implements AutoCloseable {
         node.begin(
                 plan.jvm().map(own -> Stream.concat(own.stream(), NodeClasses.options().stream())
                         .toList()),
-                seeds.stream().map(NodeProcess::clusterAddress).toList(),
+                seeds.stream().map(ClusterNode::clusterAddress).toList(),
                 settings);
     }
 
@@ -336,27 +336,27 @@ final class Cluster implements AutoCloseable {
                         + Cluster.class.getResource("/multijvm-logback.xml").getPath());
     }
 
-    void restart(NodeProcess node) {
+    void restart(ClusterNode node) {
         begin(node);
         awaitReady(List.of(node));
     }
 
     /** Restarts a node with its existing data directory, but on other ports. */
-    void restartElsewhere(NodeProcess node) {
+    void restartElsewhere(ClusterNode node) {
         move(node);
         restart(node);
     }
 
     /** Assigns other ports to a node, for its next start. */
-    void move(NodeProcess node) {
+    void move(ClusterNode node) {
         node.changePorts();
     }
 
-    void awaitReady(List<NodeProcess> which) {
+    void awaitReady(List<ClusterNode> which) {
         if (!allowedDelay.isZero()) {
             Await.isSo(allowedDelay, () -> which.stream().allMatch(node -> !node.isAlive() || node.isReady()));
         }
-        which.forEach(NodeProcess::awaitReady);
+        which.forEach(ClusterNode::awaitReady);
     }
 
     /** Returns when every node sees all others as up, and all know the same topology. */
@@ -380,7 +380,7 @@ final class Cluster implements AutoCloseable {
                 == nodes.size();
     }
 
-    void kill(NodeProcess node) {
+    void kill(ClusterNode node) {
         node.kill();
     }
 
@@ -389,7 +389,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** Stops a node gracefully, and returns when it has exited. Fails if its exit status is an error. */
-    void stop(NodeProcess node) {
+    void stop(ClusterNode node) {
         if (!allowedDelay.isZero()) {
             node.requestStop();
             Await.isSo(allowedDelay, () -> !node.isAlive());
@@ -397,11 +397,11 @@ final class Cluster implements AutoCloseable {
         node.stop();
     }
 
-    void isolate(NodeProcess node) {
+    void isolate(ClusterNode node) {
         allBut(node).forEach(other -> cut(node, other));
     }
 
-    void cut(NodeProcess one, NodeProcess other) {
+    void cut(ClusterNode one, ClusterNode other) {
         if (!plan.cuttable()) {
             throw new IllegalStateException("plan the cluster with cuttable links");
         }
@@ -418,7 +418,7 @@ final class Cluster implements AutoCloseable {
     }
 
     /** Breaks all connections between two nodes; they may connect again at once. */
-    void resetConnections(NodeProcess one, NodeProcess other) {
+    void resetConnections(ClusterNode one, ClusterNode other) {
         links.reset(one, other);
     }
 
@@ -427,7 +427,7 @@ final class Cluster implements AutoCloseable {
     }
 
     String logTails() {
-        return nodes.stream().map(NodeProcess::logTail).collect(Collectors.joining("\n"));
+        return nodes.stream().map(ClusterNode::logTail).collect(Collectors.joining("\n"));
     }
 
     @Override
@@ -437,8 +437,8 @@ final class Cluster implements AutoCloseable {
             // First, because a node that waits for a frozen disk cannot be killed.
             disks.values().forEach(LoopDisk::close);
         } finally {
-            nodes.parallelStream().forEach(NodeProcess::close);
-            left.forEach(NodeProcess::close);
+            nodes.parallelStream().forEach(ClusterNode::close);
+            left.forEach(ClusterNode::close);
             links.close();
         }
     }

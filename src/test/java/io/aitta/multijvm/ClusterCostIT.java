@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
         named = "aitta.cost.nodes",
         matches = "\\d+",
         disabledReason = "run it with: mvn verify -Pslow -Dit.test=ClusterCostIT -Daitta.cost.nodes=12")
+@Tag("forked")
 class ClusterCostIT {
     private static final Duration LIMIT = Duration.ofMinutes(10);
     private static final Duration MEASUREMENT = Duration.ofSeconds(10);
@@ -52,8 +54,8 @@ class ClusterCostIT {
         var cluster = stage.cluster(plan.withJvmOptions(options));
         cluster.nodes().forEach(node -> cluster.begin(node, cluster.nodes().subList(0, 3)));
         Await.until("all nodes are ready", LIMIT, () -> {
-            assertThat(cluster.nodes()).as("the nodes run; see their logs").allMatch(NodeProcess::isAlive);
-            return cluster.nodes().stream().allMatch(NodeProcess::isReady);
+            assertThat(cluster.nodes()).as("the nodes run; see their logs").allMatch(ClusterNode::isAlive);
+            return cluster.nodes().stream().allMatch(ClusterNode::isReady);
         });
         stage.say("%d nodes are ready", nodes);
         for (int table = 0; table < nodes / 3; table++) {
@@ -73,7 +75,7 @@ class ClusterCostIT {
         measureRepair(cluster);
     }
 
-    private void measureIdle(List<NodeProcess> nodes) throws IOException {
+    private void measureIdle(List<ClusterNode> nodes) throws IOException {
         var before = read(nodes);
         Await.pass(MEASUREMENT);
         var after = read(nodes);
@@ -95,7 +97,7 @@ class ClusterCostIT {
         }
     }
 
-    private static List<Reading> read(List<NodeProcess> nodes) throws IOException {
+    private static List<Reading> read(List<ClusterNode> nodes) throws IOException {
         long now = System.nanoTime();
         var ss = new ProcessBuilder("ss", "--tcp", "--info", "--numeric", "--processes", "--oneline").start();
         String sockets = new String(ss.getInputStream().readAllBytes());

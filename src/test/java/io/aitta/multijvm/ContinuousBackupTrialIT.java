@@ -25,6 +25,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -42,6 +43,7 @@ import redis.clients.jedis.Jedis;
         matches = "\\d+",
         disabledReason = "a measurement: set -D" + ContinuousBackupTrialIT.OUTAGE + "=60")
 @Timeout(1_800)
+@Tag("forked")
 class ContinuousBackupTrialIT {
     static final String OUTAGE = "aitta.backup.outage.seconds";
 

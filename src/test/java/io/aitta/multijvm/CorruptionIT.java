@@ -119,7 +119,7 @@ class CorruptionIT {
         assertAllKeysAreRead(table);
     }
 
-    private void aCorruptBlockOfARunningNode(Cluster cluster, NodeProcess node, Shell shell, AittaTable table)
+    private void aCorruptBlockOfARunningNode(Cluster cluster, ClusterNode node, Shell shell, AittaTable table)
             throws IOException {
         // Every value must be in its store, not only in its binlog.
         awaitEqualReplicas(shell);
@@ -144,7 +144,7 @@ class CorruptionIT {
         awaitRebuilt(node, shell);
     }
 
-    private void aCorruptBinlogRecord(Cluster cluster, NodeProcess node, Shell shell) {
+    private void aCorruptBinlogRecord(Cluster cluster, ClusterNode node, Shell shell) {
         cluster.stop(node);
         long row = corruptLastRow(node);
         var binlog = shell.run("inspect", "binlog", node.dataDir().toString());
@@ -155,7 +155,7 @@ class CorruptionIT {
     }
 
     private void aJournalThatCannotBeOpenedWhileAPeerIsDown(
-            Cluster cluster, NodeProcess node, NodeProcess peer, Shell shell) throws IOException {
+            Cluster cluster, ClusterNode node, ClusterNode peer, Shell shell) throws IOException {
         cluster.stop(peer);
         cluster.stop(node);
         Files.write(node.dataDir().resolve("journal/journal.mv.db"), new byte[100]);
@@ -196,14 +196,14 @@ class CorruptionIT {
         assertThat(dropped.status()).as(dropped.out() + dropped.err()).isZero();
     }
 
-    private void awaitRebuilt(NodeProcess node, Shell shell) {
+    private void awaitRebuilt(ClusterNode node, Shell shell) {
         Await.until(node + " sets its data aside", LIMIT, () -> setAside(node).size() == 2);
         Probes.awaitHealthy(node);
         awaitEqualReplicas(shell);
         stage.say("%s is rebuilt", node);
     }
 
-    private static List<String> setAside(NodeProcess node) {
+    private static List<String> setAside(ClusterNode node) {
         return Stream.of("store", "journal")
                 .flatMap(directory ->
                         Stream.of(node.dataDir().resolve(directory).toFile().list()))
@@ -230,7 +230,7 @@ class CorruptionIT {
     }
 
     /** Changes a value in partition 0. */
-    private static void plantDifference(NodeProcess node) {
+    private static void plantDifference(ClusterNode node) {
         try (var store = RocksStore.open(node.dataDir().resolve("store"), 8 << 20, 4 << 20)) {
             var first = store.partitions().stream()
                     .filter(id -> id.table().equals("t") && id.partition() == 0)
@@ -241,7 +241,7 @@ class CorruptionIT {
     }
 
     /** Flips a bit in the binlog of partition 1. @return the row's number */
-    private static long corruptLastRow(NodeProcess node) {
+    private static long corruptLastRow(ClusterNode node) {
         var journal = node.dataDir().resolve("journal");
         var second = OfflineJournal.persistenceIds(journal).stream()
                 .filter(id -> id.matches(node.id + "\\|t@\\d+/1"))

@@ -19,7 +19,7 @@ final class Coverage {
      * Makes a node save its coverage before it is killed. JaCoCo writes in a shutdown hook, so this sends SIGTERM. The
      * node need not exit in time: JaCoCo's hook does not wait for the node's own.
      */
-    static void save(NodeProcess node) {
+    static void save(ClusterNode node) {
         if (AGENT.isPresent() && node.isAlive() && node.isForked()) {
             ProcessHandle.of(node.pid()).ifPresent(process -> {
                 process.destroy();

@@ -37,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the dashboard of a real cluster in a real browser: its content, its controls, and its behaviour on errors. */
 @Tag("packaging")
 @Timeout(360)
+@SuppressWarnings("try")
 class DashboardIT {
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);
     private static final Duration LOST_LIMIT = Duration.ofSeconds(15);
@@ -70,7 +71,7 @@ class DashboardIT {
 
     @BeforeEach
     void takeCluster() {
-        cluster = stage.shared(Cluster.Plan.of(3));
+        cluster = stage.shared(Cluster.Plan.forked(3));
         page = browser.newPage();
         page.size(1360, 1000, false);
     }
@@ -547,7 +548,7 @@ class DashboardIT {
         page.await("said('[data-tile=\"Nodes up\"] b') === '3 of 3'", LOST_LIMIT);
     }
 
-    static String pageOf(NodeProcess node) {
+    static String pageOf(ClusterNode node) {
         return "http://" + node.httpHostPort() + "/";
     }
 

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
         named = "aitta.dashboard.pictures",
         matches = "true",
         disabledReason = "pictures are taken when asked for: -Daitta.dashboard.pictures=true")
+@SuppressWarnings("try")
 class DashboardPicturesIT {
     private static final Path PICTURES = Path.of("docs", "images");
     private static final Duration CLIENT_LIMIT = Duration.ofSeconds(20);

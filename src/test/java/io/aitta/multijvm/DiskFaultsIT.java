@@ -31,6 +31,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** What clients and health probes see while the nodes' file systems are slow, hang, fail or fill up, and afterwards. */
 @Timeout(360)
 @Tag("timing")
+@Tag("forked")
 class DiskFaultsIT {
     /** Deadline of each operation, with all its retries. A write on slow disks takes seconds. */
     private static final Duration DEADLINE = Timing.allowed(Duration.ofSeconds(10));
@@ -57,7 +58,7 @@ class DiskFaultsIT {
     private String tableName;
     private List<LoopDisk> disks;
     /** A node that is primary of some of the table's partitions. */
-    private NodeProcess victim;
+    private ClusterNode victim;
 
     @BeforeEach
     void takeCluster() {
@@ -179,7 +180,7 @@ class DiskFaultsIT {
 
     @Test
     void writesAreRejectedBeforeDisksAreFullAndDeletingFreesSpace() {
-        var earlierLogs = cluster.nodes().stream().collect(Collectors.toMap(node -> node, NodeProcess::log));
+        var earlierLogs = cluster.nodes().stream().collect(Collectors.toMap(node -> node, ClusterNode::log));
         disks.forEach(disk -> disk.leaveFree(RESERVE_BYTES + (85 << 20)));
         var client = cluster.client(DEADLINE);
         var table = client.table(tableName);

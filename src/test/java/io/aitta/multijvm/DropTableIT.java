@@ -40,7 +40,7 @@ class DropTableIT {
                         .setPartitions(8)
                         .setReplicas(NODES)
                         .build());
-        var before = cluster.nodes().stream().map(NodeProcess::diskBytes).toList();
+        var before = cluster.nodes().stream().map(ClusterNode::diskBytes).toList();
         var table = client.table("large");
         for (int request = 0; request < REQUESTS; request++) {
             var entries = new ArrayList<Map.Entry<ByteString, ByteString>>();

@@ -23,7 +23,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes and replicas are added, moved, removed and lost while clients use the cluster. No request fails; some are slower. */
 @Timeout(600)
-@Tag("alone")
 @Tag("timing")
 class ElasticIT {
     /** Number of primaries to transfer. More: {@code mvn verify -Pslow -Dit.test=ElasticIT -Daitta.elastic.transfers=100}. */

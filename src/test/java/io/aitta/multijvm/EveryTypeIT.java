@@ -4,14 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.cli.Shell;
 import io.aitta.cli.keys.EveryType;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The part of {@code EveryTypeTest} that needs several nodes, or a stopped one. */
 @Timeout(360)
-@Tag("shared")
 class EveryTypeIT {
     @RegisterExtension
     final Stage stage = new Stage();

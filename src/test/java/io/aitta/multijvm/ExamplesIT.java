@@ -64,7 +64,7 @@ class ExamplesIT {
     void theTourInJavaScriptCanBeginAtAnyNodeAndBeRepeated() throws IOException {
         var example = installedByNpm(Path.of("examples", "javascript"));
         var program = example.resolve("example.js").toString();
-        var cluster = stage.shared(Cluster.Plan.of(3));
+        var cluster = stage.shared(Cluster.Plan.forked(3));
         for (var node : List.of(cluster.node(1), cluster.node(2))) {
             assertPrinted(run("node", program, node.endpoint().toString()), expected("true", "false", "70,30"));
         }
@@ -89,7 +89,7 @@ class ExamplesIT {
 
     @Test
     void redisLibrariesWorkThroughDifferentNodes() throws IOException {
-        runRedisLibraries(stage.shared(Cluster.Plan.of(3)));
+        runRedisLibraries(stage.shared(Cluster.Plan.forked(3)));
     }
 
     /**
@@ -102,7 +102,7 @@ class ExamplesIT {
         needs("ruby", "-e", "require 'sidekiq'");
         needs(DEBIAN_PYTHON, "-c", "import celery, redis");
         var modules = installedByNpm(Path.of("examples", "bullmq")).resolve("node_modules");
-        var cluster = stage.cluster(Cluster.Plan.of(3));
+        var cluster = stage.cluster(Cluster.Plan.forked(3));
         cluster.start();
         var environment = Map.of("NODE_PATH", modules.toString());
         try (var bullMq = jobQueue(cluster, "node", "bullmq.cjs", environment);
@@ -188,7 +188,7 @@ class ExamplesIT {
     @Test
     void redisOmAndLangGraphFindEveryWriteWhileThePrimaryIsKilled() throws IOException {
         var libraries = installedByNpm(Path.of("src", "test", "resources", "json-libraries"));
-        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
+        var cluster = stage.cluster(Cluster.Plan.forked(3)).start();
         var primary = cluster.primaryOfTable("default");
         var survivor = cluster.allBut(primary).get(0);
         String url = "redis://" + survivor.address + ":" + survivor.ports().redis();
@@ -272,7 +272,7 @@ class ExamplesIT {
         assertThat(generated.status()).as(generated.err()).isZero();
         var expected = expected("True", "False", "[70, 30]");
         var program = example.resolve("example.py").toString();
-        var cluster = stage.shared(Cluster.Plan.of(3));
+        var cluster = stage.shared(Cluster.Plan.forked(3));
         // The pipeline is shown in JavaScript only.
         assertPrinted(
                 run(python, program, cluster.node(1).endpoint().toString()), expected.subList(0, expected.size() - 1));

@@ -99,7 +99,7 @@ final class ExpiringKeys implements AutoCloseable {
         return expiring;
     }
 
-    private static List<Boolean> ask(NodeProcess node, String table, List<ByteString> keys) {
+    private static List<Boolean> ask(ClusterNode node, String table, List<ByteString> keys) {
         return KvGrpc.newBlockingStub(node.channel())
                 .withDeadlineAfter(5, TimeUnit.SECONDS)
                 .multiGet(MultiGetRequest.newBuilder()

@@ -31,8 +31,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Timeout(600)
 @TestInstance(Lifecycle.PER_CLASS)
-@Tag("alone")
-@Tag("shared")
 @Tag("timing")
 class ExpiryIT {
     private static final int KEYS = Integer.getInteger("aitta.expiry.keys", 30_000);
@@ -66,23 +64,6 @@ class ExpiryIT {
             keys.awaitExpired(0.75);
             cluster.restart(killed);
             stage.say("%s is back", killed);
-            keys.awaitExpired(1);
-            keys.awaitReadEverywhere();
-            keys.verify();
-            stage.say("%s", keys);
-        }
-    }
-
-    @Test
-    void anExpiredKeyIsNeverSeenOnANodeThatWasPausedWhenItExpired() {
-        try (var keys = ExpiringKeys.on(cluster, table, "paused-")) {
-            var paused = cluster.withMostPrimaries();
-            keys.awaitExpired(0.25);
-            stage.say("pauses %s", paused);
-            paused.pause();
-            keys.awaitExpired(0.6);
-            paused.resume();
-            stage.say("%s resumes", paused);
             keys.awaitExpired(1);
             keys.awaitReadEverywhere();
             keys.verify();

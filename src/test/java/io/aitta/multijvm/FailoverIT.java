@@ -23,6 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(360)
 @Tag("shared")
 @Tag("timing")
+@Tag("forked")
 class FailoverIT {
     /** The limit that README.md and docs/CONSISTENCY.md state. The gaps in their table are this test's output. */
     private static final Duration LIMIT = Duration.ofSeconds(5);
@@ -156,7 +157,7 @@ class FailoverIT {
         cluster.awaitWhole();
     }
 
-    private NodeProcess withPrimariesButNotTheOrchestrator() {
+    private ClusterNode withPrimariesButNotTheOrchestrator() {
         var others = cluster.allBut(cluster.orchestrator());
         var node =
                 others.stream().max(Comparator.comparing(cluster::primariesOn)).orElseThrow();
@@ -164,7 +165,7 @@ class FailoverIT {
         return node;
     }
 
-    private void createTable(List<NodeProcess> via) {
+    private void createTable(List<ClusterNode> via) {
         long begun = System.nanoTime();
         AdminGrpc.newBlockingStub(via.get(0).channel())
                 .withDeadlineAfter(LONG_TIMEOUT.toSeconds(), TimeUnit.SECONDS)

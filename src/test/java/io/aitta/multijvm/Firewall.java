@@ -32,16 +32,16 @@ final class Firewall implements AutoCloseable {
     }
 
     /** Cuts some nodes off from all others. Like every fault, it replaces the one before, in one step. */
-    void isolate(NodeProcess... side) {
+    void isolate(ClusterNode... side) {
         dropAround(List.of(side), "");
     }
 
-    void blockPort(NodeProcess node, int port) {
+    void blockPort(ClusterNode node, int port) {
         nft(flush() + rule("ip daddr " + node.address + " tcp dport " + port));
     }
 
     /** What a wrong MTU does. */
-    void dropLargePackets(NodeProcess node) {
+    void dropLargePackets(ClusterNode node) {
         dropAround(List.of(node), " meta length gt 1400");
     }
 
@@ -49,7 +49,7 @@ final class Firewall implements AutoCloseable {
         nft(flush());
     }
 
-    private void dropAround(List<NodeProcess> side, String condition) {
+    private void dropAround(List<ClusterNode> side, String condition) {
         String inside = addresses(side);
         String outside = addresses(
                 cluster.nodes().stream().filter(node -> !side.contains(node)).toList());
@@ -58,7 +58,7 @@ final class Firewall implements AutoCloseable {
                 + rule("ip saddr " + outside + " ip daddr " + inside + condition));
     }
 
-    private static String addresses(List<NodeProcess> nodes) {
+    private static String addresses(List<ClusterNode> nodes) {
         return nodes.stream().map(node -> node.address).collect(Collectors.joining(", ", "{ ", " }"));
     }
 

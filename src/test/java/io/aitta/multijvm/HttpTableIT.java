@@ -68,7 +68,7 @@ class HttpTableIT {
     }
 
     /** The names of all operations in the node's OpenAPI document. */
-    private static List<String> offered(NodeProcess node) throws IOException {
+    private static List<String> offered(ClusterNode node) throws IOException {
         var document = new ObjectMapper()
                 .readTree(node.get("/aitta/v1/openapi.json").orElseThrow().body());
         var names = new ArrayList<>(document.findValuesAsText("operationId"));
@@ -83,7 +83,7 @@ class HttpTableIT {
         return new String(process.getInputStream().readAllBytes());
     }
 
-    private static List<Row> rows(NodeProcess node) throws IOException {
+    private static List<Row> rows(ClusterNode node) throws IOException {
         return TABLE.matcher(Files.readString(DOCS))
                 .results()
                 .flatMap(table -> table.group(2)

@@ -78,7 +78,7 @@ class LagIT {
         return metric(away, "aitta_snapshots_installed_total");
     }
 
-    private static long metric(NodeProcess node, String name) {
+    private static long metric(ClusterNode node, String name) {
         return node.get("/metrics")
                 .orElseThrow()
                 .body()

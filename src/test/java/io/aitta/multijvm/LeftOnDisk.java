@@ -13,7 +13,7 @@ final class LeftOnDisk {
     private LeftOnDisk() {}
 
     /** The names of all partitions that have data in the store or in a binlog. */
-    static Set<String> partitionsOf(NodeProcess node) {
+    static Set<String> partitionsOf(ClusterNode node) {
         Path data = node.dataDir();
         var partitions = new TreeSet<String>();
         try (var store = RocksStore.open(data.resolve("store"), 8 << 20, 8 << 20)) {

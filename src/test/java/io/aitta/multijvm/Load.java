@@ -300,7 +300,7 @@ public final class Load implements AutoCloseable {
      * Spreads the Redis clients over these nodes, as a load balancer does. When this returns, no Redis client has a
      * command in flight at any other node.
      */
-    void routeRedisClientsTo(List<NodeProcess> nodes) {
+    void routeRedisClientsTo(List<ClusterNode> nodes) {
         for (int i = 0; i < redisMixClients.size(); i++) {
             redisMixClients.get(i).moveTo(nodes.get(i % nodes.size()));
         }

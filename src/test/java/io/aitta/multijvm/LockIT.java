@@ -33,7 +33,7 @@ class LockIT {
     private final List<String> violations = new CopyOnWriteArrayList<>();
 
     /** The client of this node keeps the lock until it loses it. */
-    private volatile NodeProcess victim;
+    private volatile ClusterNode victim;
 
     private volatile Lease kept;
     private volatile boolean done;
@@ -61,7 +61,7 @@ class LockIT {
         stage.say("%d acquisitions, never two holders", leases.size());
     }
 
-    private void cutOffTheHolder(Cluster cluster, NodeProcess node) {
+    private void cutOffTheHolder(Cluster cluster, ClusterNode node) {
         victim = node;
         Await.until("the client of " + node + " holds the lock", () -> kept != null && kept.isHeld());
         victim = null;
@@ -73,7 +73,7 @@ class LockIT {
         cluster.awaitWhole();
     }
 
-    private Void compete(NodeProcess node) throws InterruptedException {
+    private Void compete(ClusterNode node) throws InterruptedException {
         try (var onlyThisNode = new GrpcProxy(node.endpoint());
                 var client = onlyThisNode.connect()) {
             var mutex = client.table("default").mutex(LOCK).withLease(LEASE);
@@ -106,7 +106,7 @@ class LockIT {
         leases.add(lease);
     }
 
-    private static NodeProcess replica(Cluster cluster, Role role) {
+    private static ClusterNode replica(Cluster cluster, Role role) {
         int slot = KeyHash.slotOf(LOCK.getBytes(StandardCharsets.UTF_8));
         return cluster.topology().getPartitionsList().stream()
                 .filter(one ->

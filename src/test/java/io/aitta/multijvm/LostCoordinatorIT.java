@@ -15,7 +15,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -24,7 +23,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * The only replica of a table's coordinator is lost in the middle of its turns. The test does what {@code aitta check}
  * advises. The keys a and b are in different partitions.
  */
-@Tag("nightly")
 @Timeout(360)
 class LostCoordinatorIT {
     private static final String TABLE = "t";
@@ -44,8 +42,8 @@ class LostCoordinatorIT {
         succeeds(all, "table create t --manual-splits --replicas 1");
         succeeds(all, "rebalance pause");
         succeeds(all, "table split t --partitions 2 --wait --within 90s");
-        NodeProcess lost = moveCoordinatorAside(cluster, commands, all);
-        List<NodeProcess> others = cluster.allBut(lost);
+        ClusterNode lost = moveCoordinatorAside(cluster, commands, all);
+        List<ClusterNode> others = cluster.allBut(lost);
         var shell = new Shell(others.get(0).endpoint() + "," + others.get(1).endpoint());
         var table = cluster.client(Duration.ofSeconds(3), others).table(TABLE);
 
@@ -81,10 +79,10 @@ class LostCoordinatorIT {
     }
 
     /** Moves the coordinator to a node without a partition of the table, and returns that node. */
-    private static NodeProcess moveCoordinatorAside(Cluster cluster, AdminCommands commands, Shell shell) {
+    private static ClusterNode moveCoordinatorAside(Cluster cluster, AdminCommands commands, Shell shell) {
         String holder =
                 commands.describe(TABLE, PartitionId.COORDINATOR).getReplicas(0).getNode();
-        NodeProcess target = cluster.allBut(cluster.node(holder)).stream()
+        ClusterNode target = cluster.allBut(cluster.node(holder)).stream()
                 .filter(node -> node != cluster.orchestrator())
                 .findFirst()
                 .orElseThrow();
@@ -93,7 +91,7 @@ class LostCoordinatorIT {
         return target;
     }
 
-    private static void killDuringTurns(Cluster cluster, NodeProcess node, AittaTable table) {
+    private static void killDuringTurns(Cluster cluster, ClusterNode node, AittaTable table) {
         var continues = new AtomicBoolean(true);
         var written = new AtomicInteger();
         var threads = Executors.newFixedThreadPool(WRITERS);

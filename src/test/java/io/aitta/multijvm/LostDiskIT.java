@@ -20,7 +20,6 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -87,7 +86,6 @@ class LostDiskIT {
     }
 
     @Test
-    @Tag("nightly")
     void twoOfThreeDisksAreDestroyedAndTheSurvivorBringsTheDataBack() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(3)).start();
         cluster.awaitWhole();
@@ -179,25 +177,25 @@ class LostDiskIT {
     }
 
     /** Kills the node, and returns where its data is now. */
-    private static Path takeDiskOf(NodeProcess node) throws IOException {
+    private static Path takeDiskOf(ClusterNode node) throws IOException {
         node.kill();
         return Files.move(node.dataDir(), node.dataDir().resolveSibling(node.id + "-former"));
     }
 
-    private static void giveDiskTo(NodeProcess node, Path disk) throws IOException {
+    private static void giveDiskTo(ClusterNode node, Path disk) throws IOException {
         node.kill();
         Directories.delete(node.dataDir());
         Files.move(disk, node.dataDir());
     }
 
-    private static void awaitNotReady(NodeProcess node, String reason) {
+    private static void awaitNotReady(ClusterNode node, String reason) {
         Supplier<String> response =
                 () -> node.get("/ready").map(HttpResponse::body).orElse("no response");
         Await.until(() -> node + " says '" + reason + "': " + response.get(), LIMIT, () -> response.get()
                 .contains(reason));
     }
 
-    private static void awaitExit(NodeProcess node, String message) {
+    private static void awaitExit(ClusterNode node, String message) {
         Await.until(node + " has exited", LIMIT, () -> !node.isAlive());
         assertThat(node.awaitExit()).isEqualTo(3);
         assertThat(node.log()).contains(message);

@@ -44,6 +44,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -53,6 +54,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * those nodes are under attack too. All must live, and serve a normal client meanwhile.
  */
 @Timeout(value = 360, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag("forked")
 class MemoryBudgetIT {
     private static final int VALUES = 16;
     private static final String VALUE = "v".repeat(500_000);
@@ -65,7 +67,7 @@ class MemoryBudgetIT {
 
     private final List<AutoCloseable> connections = new ArrayList<>();
     private Cluster cluster;
-    private NodeProcess node;
+    private ClusterNode node;
     private String table;
     private SteadyClient bystander;
     private long evictionsBefore;

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * their rounds cut the power at the step or soon after it; {@code MoveFaultsSimulationTest} hits every step exactly.
  */
 @Timeout(3600)
+@Tag("forked")
 class MigrationFaultsIT {
     /** All combinations: {@code mvn verify -Pslow -Dit.test=MigrationFaultsIT -Daitta.faults.rounds=15}. */
     private static final int ROUNDS = Tier.seeds("aitta.faults.rounds", 1, 1, 5);

@@ -8,14 +8,12 @@ import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The orchestrator's node is killed. {@link PrimaryCrashIT} kills a primary, and {@link StormIT} any node or all. */
 @Timeout(360)
-@Tag("shared")
 class NodeLossIT {
     @RegisterExtension
     final Stage stage = new Stage();
@@ -33,6 +31,9 @@ class NodeLossIT {
             var admin = cluster.client(Duration.ofSeconds(2)).admin();
             Await.until("a table can be made", Duration.ofSeconds(80), () -> isMade(admin, "second"));
             stage.say("a table was made");
+            assertThat(cluster.allBut(victim))
+                    .as("the other nodes, which must have seen a crash and not a graceful stop")
+                    .anyMatch(node -> node.log().contains(victim.clusterAddress() + " is marked as down"));
             var keys = cluster.client(Duration.ofSeconds(30)).table("second");
             keys.set(Load.bytes("a"), Load.bytes("b")).await();
             cluster.restart(victim);

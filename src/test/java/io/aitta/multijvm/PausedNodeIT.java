@@ -18,6 +18,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Node processes are paused without noticing it: SIGSTOP, then SIGCONT. */
 @Timeout(360)
 @Tag("shared")
+@Tag("forked")
 class PausedNodeIT {
     /** How often a node is paused. More: {@code -Daitta.pause.rounds=5}. */
     private static final int ROUNDS = Integer.getInteger("aitta.pause.rounds", 1);
@@ -89,7 +90,25 @@ class PausedNodeIT {
         }
     }
 
-    private static boolean isDown(Topology topology, NodeProcess wanted) {
+    @Test
+    void anExpiredKeyIsNeverSeenOnANodeThatWasPausedWhenItExpired() {
+        var cluster = stage.shared(Cluster.Plan.forked(3));
+        try (var keys = ExpiringKeys.on(cluster, stage.ownTable(), "paused-")) {
+            var paused = cluster.withMostPrimaries();
+            keys.awaitExpired(0.25);
+            stage.say("pauses %s", paused);
+            paused.pause();
+            keys.awaitExpired(0.6);
+            paused.resume();
+            stage.say("%s resumes", paused);
+            keys.awaitExpired(1);
+            keys.awaitReadEverywhere();
+            keys.verify();
+            stage.say("%s", keys);
+        }
+    }
+
+    private static boolean isDown(Topology topology, ClusterNode wanted) {
         return topology.getNodesList().stream()
                 .anyMatch(node -> node.getId().equals(wanted.id) && node.getState() == NodeState.NODE_STATE_DOWN);
     }

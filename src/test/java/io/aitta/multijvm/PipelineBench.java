@@ -79,7 +79,7 @@ final class PipelineBench {
                 "-XX:+UseSerialGC",
                 "-Dlogback.configurationFile=multijvm-logback.xml",
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4");
-        var seeds = cluster.nodes().stream().map(NodeProcess::clusterAddress).toList();
+        var seeds = cluster.nodes().stream().map(ClusterNode::clusterAddress).toList();
         cluster.nodes().forEach(node -> node.begin(Optional.of(jvm), seeds, List.of()));
         cluster.awaitWhole();
         cluster.nodes().forEach(node -> System.out.println(node + " is process " + node.pid()));
@@ -87,7 +87,7 @@ final class PipelineBench {
 
     private void client(String what, boolean pipelining, int lanes, boolean sets) throws Exception {
         try (var client = AittaClient.builder()
-                .endpoints(cluster.nodes().stream().map(NodeProcess::endpoint).toList())
+                .endpoints(cluster.nodes().stream().map(ClusterNode::endpoint).toList())
                 .deadline(Duration.ofSeconds(20))
                 .pipelining(pipelining)
                 .build()) {
@@ -115,7 +115,7 @@ final class PipelineBench {
 
     private void stream(boolean sets) throws Exception {
         running = new AtomicBoolean(true);
-        for (NodeProcess node : cluster.nodes()) {
+        for (ClusterNode node : cluster.nodes()) {
             new Streamer(node, sets);
         }
         measure("a bare stream to each node, " + BATCHES + " messages of " + BATCH, sets);
@@ -129,7 +129,7 @@ final class PipelineBench {
         private long lastId;
         private int owed;
 
-        Streamer(NodeProcess node, boolean sets) {
+        Streamer(ClusterNode node, boolean sets) {
             this.sets = sets;
             this.requests = KvGrpc.newStub(node.channel()).pipeline(this);
             synchronized (this) {

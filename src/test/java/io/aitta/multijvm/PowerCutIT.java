@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -9,6 +10,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * page cache, so it fails if a write is acknowledged before its fsync.
  */
 @Timeout(360)
+@Tag("forked")
 class PowerCutIT {
     @RegisterExtension
     final Stage stage = new Stage();

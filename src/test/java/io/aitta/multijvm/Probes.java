@@ -13,7 +13,7 @@ final class Probes {
     private Probes() {}
 
     /** Returns when the probe fails with one of these reasons. */
-    static void awaitFailure(NodeProcess node, String probe, String... reasons) {
+    static void awaitFailure(ClusterNode node, String probe, String... reasons) {
         Await.until(
                 () -> node + " fails " + probe + " with " + List.of(reasons) + ": " + ask(node, probe), LIMIT, () -> {
                     String response = ask(node, probe);
@@ -22,21 +22,21 @@ final class Probes {
                 });
     }
 
-    static void assertPasses(NodeProcess node, String... probes) {
+    static void assertPasses(ClusterNode node, String... probes) {
         for (String probe : probes) {
             assertThat(ask(node, probe)).as("%s of %s", probe, node).startsWith("200 ");
         }
     }
 
     /** Returns when all three probes have passed. */
-    static void awaitHealthy(NodeProcess node) {
+    static void awaitHealthy(ClusterNode node) {
         for (String probe : List.of("/startup", "/ready", "/alive")) {
             Await.until(() -> node + " passes " + probe + ": " + ask(node, probe), LIMIT, () -> ask(node, probe)
                     .startsWith("200 "));
         }
     }
 
-    private static String ask(NodeProcess node, String probe) {
+    private static String ask(ClusterNode node, String probe) {
         return node.get(probe)
                 .map(response -> response.statusCode() + " " + response.body())
                 .orElse("no response");

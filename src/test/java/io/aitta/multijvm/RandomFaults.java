@@ -34,15 +34,16 @@ final class RandomFaults {
     }
 
     /** Injects a fault that the process of {@code survivor} outlives. That node may be paused or cut off. */
-    void injectSparing(NodeProcess survivor) {
+    void injectSparing(ClusterNode survivor) {
         var kind = Kind.values()[random.nextInt(Kind.KILL_ALL.ordinal())];
         var victims = kind == Kind.KILL || kind == Kind.STOP ? cluster.allBut(survivor) : cluster.nodes();
         inject(kind, victims.get(random.nextInt(victims.size())));
     }
 
-    private void inject(Kind kind, NodeProcess node) {
+    private void inject(Kind kind, ClusterNode node) {
         var length = Duration.ofMillis(random.nextInt(LONGEST_MILLIS));
-        switch (kind) {
+        // A node in this JVM cannot be paused. To the other nodes, its isolation looks the same.
+        switch (kind == Kind.PAUSE && !node.isForked() ? Kind.ISOLATE : kind) {
             case KILL -> {
                 say.accept("kills " + node);
                 cluster.kill(node);

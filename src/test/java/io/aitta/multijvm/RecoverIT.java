@@ -47,7 +47,7 @@ class RecoverIT {
      * @param back had the primary, is lost, and comes back after the recovery
      * @param gone is lost and does not come back
      */
-    private record Cast(int partition, NodeProcess survivor, NodeProcess spare, NodeProcess back, NodeProcess gone) {
+    private record Cast(int partition, ClusterNode survivor, ClusterNode spare, ClusterNode back, ClusterNode gone) {
         boolean hasKey(ByteString key) {
             return NewTables.partitionOf(key.toByteArray(), PARTITIONS) == partition;
         }

@@ -10,14 +10,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Commands about clients, subscriptions and replicas cover all nodes, as if the cluster were one Redis server. */
 @Timeout(360)
-@Tag("shared")
 class RedisAllNodesIT {
     @RegisterExtension
     final Stage stage = new Stage();

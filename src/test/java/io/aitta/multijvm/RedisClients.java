@@ -65,14 +65,14 @@ final class RedisClients {
 
     // ---- Jedis ----------------------------------------------------------------------------------------------------
 
-    static Commands jedis(NodeProcess node, String table) {
+    static Commands jedis(ClusterNode node, String table) {
         return of(redis.clients.jedis.RedisClient.builder()
                 .hostAndPort(node.address, node.ports().redis())
                 .clientConfig(jedisConfig(table))
                 .build());
     }
 
-    static Commands jedisCluster(List<NodeProcess> nodes, String table) {
+    static Commands jedisCluster(List<ClusterNode> nodes, String table) {
         return of(redis.clients.jedis.RedisClusterClient.builder()
                 .nodes(nodes.stream()
                         .map(node -> new HostAndPort(node.address, node.ports().redis()))
@@ -85,7 +85,7 @@ final class RedisClients {
     }
 
     /** Learns of a new master only from +switch-master. */
-    static Commands jedisSentinel(List<NodeProcess> nodes, String table) {
+    static Commands jedisSentinel(List<ClusterNode> nodes, String table) {
         return of(redis.clients.jedis.RedisSentinelClient.builder()
                 .masterName(table)
                 .sentinels(nodes.stream()
@@ -148,13 +148,13 @@ final class RedisClients {
 
     // ---- Lettuce --------------------------------------------------------------------------------------------------
 
-    static Commands lettuce(NodeProcess node, String table) {
+    static Commands lettuce(ClusterNode node, String table) {
         var client = RedisClient.create(uri(node, table));
         return of(client.connect().sync(), client);
     }
 
     /** A client that does not resend commands after a connection broke, because that could increment twice. */
-    static Commands lettuceCluster(List<NodeProcess> nodes, String table) {
+    static Commands lettuceCluster(List<ClusterNode> nodes, String table) {
         var client = RedisClusterClient.create(
                 nodes.stream().map(node -> uri(node, table)).toList());
         client.setOptions(ClusterClientOptions.builder(
@@ -167,7 +167,7 @@ final class RedisClients {
         return of(client.connect().sync(), client);
     }
 
-    private static RedisURI uri(NodeProcess node, String table) {
+    private static RedisURI uri(ClusterNode node, String table) {
         return RedisURI.Builder.redis(node.address, node.ports().redis())
                 .withAuthentication(user(table), PASSWORD.toCharArray())
                 .withTimeout(TIMEOUT)
@@ -226,7 +226,7 @@ final class RedisClients {
     // ---- another language -------------------------------------------------------------------------------------------
 
     /** @param program {@code client.js}, with its packages installed beside it */
-    static Commands javascript(Path program, NodeProcess node, String table) throws IOException {
+    static Commands javascript(Path program, ClusterNode node, String table) throws IOException {
         var process = new ProcessBuilder(
                         "node",
                         program.toString(),

@@ -13,14 +13,12 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** {@link RedisWorkload} through three nodes, while the primary moves from node to node. */
 @Timeout(360)
-@Tag("shared")
 class RedisHistoryIT {
     private static final int CALLS_PER_PRIMARY = 400;
 
@@ -78,7 +76,7 @@ class RedisHistoryIT {
         }
     }
 
-    private static RespClient connect(NodeProcess node, String table) {
+    private static RespClient connect(ClusterNode node, String table) {
         var client =
                 new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
         Await.until(

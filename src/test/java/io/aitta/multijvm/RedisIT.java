@@ -22,7 +22,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -130,7 +129,6 @@ class RedisIT {
     }
 
     @Test
-    @Tag("shared")
     void repliesToRedisClientsStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
         var cluster = stage.shared(Cluster.Plan.of(3));
         String table = stage.ownTable();
@@ -145,7 +143,6 @@ class RedisIT {
     }
 
     @Test
-    @Tag("shared")
     void repliesToClientsOfASplitDatabaseStillHoldAfterANodeIsKilled() throws IOException, InterruptedException {
         var program = installIoredis();
         var cluster = stage.shared(Cluster.Plan.of(3));
@@ -167,7 +164,7 @@ class RedisIT {
         killAndVerify(cluster, table, victim, survivor);
     }
 
-    private void killAndVerify(Cluster cluster, String table, NodeProcess victim, NodeProcess survivor)
+    private void killAndVerify(Cluster cluster, String table, ClusterNode victim, ClusterNode survivor)
             throws IOException, InterruptedException {
         awaitProgressOfAll();
 
@@ -202,7 +199,7 @@ class RedisIT {
     }
 
     /** The node to which Sentinel sends the clients of a table. */
-    private static NodeProcess masterOf(Cluster cluster, String table) throws IOException {
+    private static ClusterNode masterOf(Cluster cluster, String table) throws IOException {
         try (var redis = new RespClient(cluster.nodes().get(0).redisAddress())) {
             Await.until(
                     "the table has a master", () -> redis.call("SENTINEL", "get-master-addr-by-name", table) != null);

@@ -31,7 +31,7 @@ final class RedisMixClient implements Load.Client {
     private static final String OUTCOME_UNKNOWN = "UNKNOWN ";
 
     private final String name;
-    private final List<NodeProcess> nodes;
+    private final List<ClusterNode> nodes;
     private final JedisClientConfig config;
     private final Random random;
     private final History history;
@@ -39,7 +39,7 @@ final class RedisMixClient implements Load.Client {
     /** The last value that this client read of each key. */
     private final Map<String, String> seen = new HashMap<>();
     /** The node that {@link #moveTo} has named, until the next step connects to it. Null at other times. */
-    private final AtomicReference<NodeProcess> requestedNode = new AtomicReference<>();
+    private final AtomicReference<ClusterNode> requestedNode = new AtomicReference<>();
 
     private int node;
     /** Null while there is no connection. */
@@ -49,7 +49,7 @@ final class RedisMixClient implements Load.Client {
 
     RedisMixClient(
             String name,
-            List<NodeProcess> nodes,
+            List<ClusterNode> nodes,
             JedisClientConfig config,
             Random random,
             History history,
@@ -63,7 +63,7 @@ final class RedisMixClient implements Load.Client {
     }
 
     /** Makes the client reconnect to this node before its next operation. Any thread may call this. */
-    void moveTo(NodeProcess target) {
+    void moveTo(ClusterNode target) {
         requestedNode.set(target);
     }
 

@@ -17,14 +17,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Subscribers and blocked clients on different nodes. */
 @Timeout(360)
-@Tag("shared")
 class RedisWaitingIT {
     private static final String TABLE = "waiting";
     /** Its slot is in the upper half, which a split gives to the new partition. */
@@ -138,7 +136,7 @@ class RedisWaitingIT {
         }
     }
 
-    private RespClient blockedAt(NodeProcess node, String key) {
+    private RespClient blockedAt(ClusterNode node, String key) {
         var consumer = connect(node);
         String id = consumer.call("CLIENT", "ID").toString();
         consumer.send("BLPOP", key, "0");
@@ -148,7 +146,7 @@ class RedisWaitingIT {
         return consumer;
     }
 
-    private RespClient connect(NodeProcess node) {
+    private RespClient connect(ClusterNode node) {
         var client =
                 new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
         opened.add(client);

@@ -53,7 +53,7 @@ class RegionsIT {
         try (var nearLearner = new RespClient(east.get(0).redisAddress())) {
             nearLearner.call("READONLY");
             Await.until("the write has reached east", LIMIT, () -> "before".equals(nearLearner.call("GET", "kept")));
-            west.forEach(NodeProcess::kill);
+            west.forEach(ClusterNode::kill);
             assertThat(nearLearner.call("GET", "kept")).as("a read within east").isEqualTo("before");
         }
         // A node that restarts now cannot join, and starts no replica. It must be a survivor nevertheless.
@@ -71,7 +71,7 @@ class RegionsIT {
 
         // Together, these two have the majorities of the former cluster.
         west.forEach(node -> cluster.begin(node, cluster.nodes(), "aitta.node.zone=west"));
-        for (NodeProcess node : west) {
+        for (ClusterNode node : west) {
             Await.until(node + " has exited", LIMIT, () -> !node.isAlive());
             assertThat(node.awaitExit()).isEqualTo(3);
             assertThat(node.log()).contains("which was replaced by cluster");
@@ -79,14 +79,14 @@ class RegionsIT {
         assertThat(table.get("kept").await().orElseThrow().utf8()).isEqualTo("after");
     }
 
-    private static void assertPrimariesAndOrchestratorOn(List<NodeProcess> region, Cluster cluster) {
+    private static void assertPrimariesAndOrchestratorOn(List<ClusterNode> region, Cluster cluster) {
         assertThat(cluster.orchestrator()).isIn(region);
         assertThat(cluster.topology().getPartitionsList()).allMatch(partition -> partition.getReplicasList().stream()
                 .anyMatch(replica ->
                         replica.getRole() == Role.ROLE_PRIMARY && region.contains(cluster.node(replica.getNode()))));
     }
 
-    private static String body(NodeProcess node, String path) {
+    private static String body(ClusterNode node, String path) {
         return node.get(path).map(HttpResponse::body).orElse("");
     }
 

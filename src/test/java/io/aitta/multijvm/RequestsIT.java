@@ -20,7 +20,6 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -28,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Requests to a real cluster succeed up to the limits. The fast tier has the requests beyond them. */
 @Timeout(360)
-@Tag("shared")
 class RequestsIT {
     private static final int KEY_BYTES = 1024;
     private static final int VALUE_BYTES = 512 << 10;

@@ -16,7 +16,6 @@ class RestartIT {
     final Stage stage = new Stage();
 
     @Test
-    @Tag("shared")
     void aNodeRestartedOnOtherPortsIsFoundAgain() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var table = stage.ownTable();

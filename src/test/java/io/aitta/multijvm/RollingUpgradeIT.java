@@ -27,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Upgrades a cluster to a {@link NextRelease} as docs/UPGRADING.md says, while clients use it. */
 @Timeout(900)
 @Tag("timing")
+@Tag("forked")
 class RollingUpgradeIT {
     private static final Path SCRIPT = Path.of("deploy", "rolling-restart").toAbsolutePath();
     /** The default deadline of clients. */
@@ -184,14 +185,14 @@ class RollingUpgradeIT {
         assertThat(run("node list")).doesNotContain("n4");
     }
 
-    private void restart(NodeProcess node, Optional<Path> release) {
+    private void restart(ClusterNode node, Optional<Path> release) {
         stop(node);
         begin(node, release);
         node.awaitReady();
         run("wait-healthy");
     }
 
-    private void stop(NodeProcess node) {
+    private void stop(ClusterNode node) {
         load.beBusy(Duration.ofSeconds(2));
         int loggedBefore = node.log().length();
         long begin = System.nanoTime();
@@ -203,7 +204,7 @@ class RollingUpgradeIT {
         load.awaitProgress();
     }
 
-    private void begin(NodeProcess node, Optional<Path> release) {
+    private void begin(ClusterNode node, Optional<Path> release) {
         node.patchWith(release);
         cluster.begin(node);
     }

@@ -20,14 +20,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Scans, counts and range deletes through all nodes, while their table splits. */
 @Timeout(360)
-@Tag("shared")
 class ScanIT {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final List<String> KEYS =

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * Under faults, no search misses an acknowledged write, shows half a transaction, or returns an expired key. One client
  * adds a pair of documents in each transaction, together with a document that expires at once, and then searches.
  */
-@Tag("nightly")
+@Tag("forked")
 @Timeout(600)
 class SearchFaultsIT {
 
@@ -92,7 +92,7 @@ class SearchFaultsIT {
         stage.say("%d searches were checked", checked.get());
     }
 
-    private NodeProcess primary() {
+    private ClusterNode primary() {
         return cluster.node(cluster.topology().getPartitionsList().stream()
                 .filter(partition -> partition.getTable().equals("default"))
                 .findFirst()
@@ -105,7 +105,7 @@ class SearchFaultsIT {
                 .getNode());
     }
 
-    private void serveFrom(NodeProcess node, AdminCommands admin) {
+    private void serveFrom(ClusterNode node, AdminCommands admin) {
         cluster.awaitWhole();
         admin.transferPrimary("default", 0, node.id());
         awaitSearches(node.id() + " has become primary");
@@ -161,7 +161,7 @@ class SearchFaultsIT {
         }
     }
 
-    private static List<Path> files(NodeProcess node) {
+    private static List<Path> files(ClusterNode node) {
         try (var files = Files.walk(node.dataDir().resolve("search"))) {
             return files.filter(Files::isRegularFile).toList();
         } catch (IOException | UncheckedIOException changedMeanwhile) {
@@ -170,7 +170,7 @@ class SearchFaultsIT {
     }
 
     /** The committed files of the index that was created last, with their modification times. */
-    private static Map<Path, Long> segmentsOfQuiet(NodeProcess node) {
+    private static Map<Path, Long> segmentsOfQuiet(ClusterNode node) {
         var commits = files(node).stream()
                 .filter(file -> file.getFileName().toString().startsWith("segments_"))
                 .map(Path::getParent)
@@ -186,7 +186,7 @@ class SearchFaultsIT {
                                 file -> file, file -> file.toFile().lastModified()));
     }
 
-    private static void corrupt(NodeProcess node) throws IOException {
+    private static void corrupt(ClusterNode node) throws IOException {
         var largest = segmentsOfQuiet(node).keySet().stream()
                 .max(Comparator.comparingLong(file -> file.toFile().length()))
                 .orElseThrow();

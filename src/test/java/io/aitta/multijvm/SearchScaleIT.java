@@ -16,6 +16,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Many small indexes, and one large index, on a node with a heap of 1 GiB. It prints the times that docs/SEARCH.md has. */
 @Tag("nightly")
 @Timeout(3 * 3600)
+@Tag("forked")
 class SearchScaleIT {
 
     private static final int INDEXES = Integer.getInteger("aitta.search.indexes", 500);

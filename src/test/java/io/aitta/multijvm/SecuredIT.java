@@ -61,13 +61,13 @@ class SecuredIT {
     @TempDir
     private Path dir;
 
-    private final List<NodeProcess> nodes = new ArrayList<>();
+    private final List<ClusterNode> nodes = new ArrayList<>();
     private final String admin = Tokens.create();
     private final String reader = Tokens.create();
 
     @AfterEach
     void endNodes() {
-        nodes.forEach(NodeProcess::close);
+        nodes.forEach(ClusterNode::close);
     }
 
     @Test
@@ -131,7 +131,7 @@ class SecuredIT {
     }
 
     /** Whether the TLS handshake has failed because the cluster does not accept the untrusted node's certificate. */
-    private static boolean isRejected(NodeProcess untrusted) {
+    private static boolean isRejected(ClusterNode untrusted) {
         return untrusted.log().contains("certificate_unknown");
     }
 
@@ -139,7 +139,7 @@ class SecuredIT {
      * Everyone may read the health, and clients on this machine may read the topology. Only administrators may change
      * anything or read the slow log. Nothing is served without TLS.
      */
-    private void assertHttp(TestCa ca, NodeProcess node) throws Exception {
+    private void assertHttp(TestCa ca, ClusterNode node) throws Exception {
         var http = HttpClient.newBuilder().sslContext(trusting(ca.authority())).build();
         String at = "https://" + HOST + ":" + node.ports().http();
         assertThat(status(http, HttpRequest.newBuilder(URI.create(at + "/ready"))))
@@ -176,7 +176,7 @@ class SecuredIT {
     }
 
     /** The token is the password, and nothing is served without TLS. */
-    private void assertRedis(TestCa ca, NodeProcess node) throws Exception {
+    private void assertRedis(TestCa ca, ClusterNode node) throws Exception {
         var config = DefaultJedisClientConfig.builder()
                 .ssl(true)
                 .sslSocketFactory(trusting(ca.authority()).getSocketFactory());
@@ -228,7 +228,7 @@ class SecuredIT {
     }
 
     /** A user is created, changed and revoked through two nodes, and uses the third. */
-    private void assertUsers(TestCa ca, NodeProcess n1, NodeProcess n2, NodeProcess n3) throws Exception {
+    private void assertUsers(TestCa ca, ClusterNode n1, ClusterNode n2, ClusterNode n3) throws Exception {
         var http = HttpClient.newBuilder().sslContext(trusting(ca.authority())).build();
         String first = user(ca, n1, "create app read-only").strip();
         String greeting = "/tables/default/keys/greeting";
@@ -259,7 +259,7 @@ class SecuredIT {
     }
 
     /** @param token of a user who may read all tables */
-    private void assertHashesAreHidden(HttpClient http, NodeProcess node, String token) {
+    private void assertHashesAreHidden(HttpClient http, ClusterNode node, String token) {
         for (String path : List.of("/users", "/tables/_meta/keys/head", "/scan?table=_meta")) {
             assertThat(get(http, node, path, token).statusCode()).as(path).isEqualTo(403);
         }
@@ -272,7 +272,7 @@ class SecuredIT {
         assertThat(get(http, node, "/users?hashes=true", admin).body()).contains(Tokens.hashed(token));
     }
 
-    private void assertRevocationEndsConnections(TestCa ca, NodeProcess revoking, NodeProcess other, String token)
+    private void assertRevocationEndsConnections(TestCa ca, ClusterNode revoking, ClusterNode other, String token)
             throws Exception {
         var threads = Executors.newCachedThreadPool();
         try (var blocked = redis(ca, other, token);
@@ -305,7 +305,7 @@ class SecuredIT {
     }
 
     /** Runs {@code aitta user} as the administrator, and returns its output. */
-    private String user(TestCa ca, NodeProcess node, String words) throws Exception {
+    private String user(TestCa ca, ClusterNode node, String words) throws Exception {
         var token = Files.writeString(dir.resolve("admin.token"), admin);
         var line = new ArrayList<>(List.of(
                 "--ca", ca.authority().toString(), "--token-file", token.toString(), "--timeout", "60s", "user"));
@@ -315,7 +315,7 @@ class SecuredIT {
         return result.out();
     }
 
-    private static Jedis redis(TestCa ca, NodeProcess node, String token) throws Exception {
+    private static Jedis redis(TestCa ca, ClusterNode node, String token) throws Exception {
         var config = DefaultJedisClientConfig.builder()
                 .ssl(true)
                 .sslSocketFactory(trusting(ca.authority()).getSocketFactory())
@@ -324,7 +324,7 @@ class SecuredIT {
         return new Jedis(HOST, node.ports().redis(), config.build());
     }
 
-    private static HttpResponse<String> get(HttpClient http, NodeProcess node, String path, String token) {
+    private static HttpResponse<String> get(HttpClient http, ClusterNode node, String path, String token) {
         var request = HttpRequest.newBuilder(
                         URI.create("https://" + HOST + ":" + node.ports().http() + "/aitta/v1" + path))
                 .header("Authorization", "Bearer " + token)
@@ -333,12 +333,12 @@ class SecuredIT {
     }
 
     /** Runs the health check of the Docker image, which uses TLS if it is given a certificate authority. */
-    private static void assertHealthCheck(TestCa ca, TestCa untrustedCa, NodeProcess node) throws Exception {
+    private static void assertHealthCheck(TestCa ca, TestCa untrustedCa, ClusterNode node) throws Exception {
         assertThat(healthCheck(ca, node)).isZero();
         assertThat(healthCheck(untrustedCa, node)).isEqualTo(1);
     }
 
-    private static int healthCheck(TestCa trusted, NodeProcess node) throws Exception {
+    private static int healthCheck(TestCa trusted, ClusterNode node) throws Exception {
         var builder = new ProcessBuilder(
                         Path.of("deploy/docker/healthcheck").toAbsolutePath().toString(), "/ready")
                 .inheritIO();
@@ -375,7 +375,7 @@ class SecuredIT {
                 : null;
     }
 
-    private static AittaClient client(TestCa ca, NodeProcess node, String token) {
+    private static AittaClient client(TestCa ca, ClusterNode node, String token) {
         return AittaClient.builder()
                 .endpoints(List.of(node.endpoint()))
                 .tls(ca.authority())
@@ -383,7 +383,7 @@ class SecuredIT {
                 .build();
     }
 
-    private AittaClient inTheClear(NodeProcess node) {
+    private AittaClient inTheClear(ClusterNode node) {
         return AittaClient.builder()
                 .endpoints(List.of(node.endpoint()))
                 .token(admin)
@@ -418,8 +418,8 @@ class SecuredIT {
                 "aitta.security.node-tls.authorities=" + trusted.authority());
     }
 
-    private NodeProcess node(String id) throws Exception {
-        var node = new NodeProcess(id, HOST, dir.resolve(id), dir.resolve(id + ".log"));
+    private ClusterNode node(String id) throws Exception {
+        var node = new ClusterNode(id, HOST, dir.resolve(id), dir.resolve(id + ".log"));
         nodes.add(node);
         return node;
     }

@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -39,13 +38,15 @@ class ServeIT {
     // ---- it does not start ---------------------------------------------------------------------------------------
 
     @Test
-    @Tag("shared")
     void aDirectoryInUseIsRejectedWithTheProcessThatHoldsIt() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
         var second = serve("--data-dir", node.dataDir().toString());
         assertThat(second.err())
-                .contains("data directory " + node.dataDir() + " is in use by process " + node.pid(), "--data-dir");
+                .contains(
+                        "data directory " + node.dataDir() + " is in use by process "
+                                + ProcessHandle.current().pid(),
+                        "--data-dir");
         assertThat(second.status()).isEqualTo(3);
         assertThat(node.isReady()).isTrue();
     }
@@ -111,7 +112,6 @@ class ServeIT {
     }
 
     @Test
-    @Tag("nightly")
     void corruptFilesAreNamedAndTheNodeServesAgainOnceTheyAreRestored() throws IOException {
         var cluster = stage.cluster(Cluster.Plan.of(1)).start();
         var node = cluster.node(1);
@@ -147,11 +147,11 @@ class ServeIT {
     }
 
     /** Cuts off half of a file, checks that the node fails to start, and restores the file. */
-    private void corrupt(Path file, NodeProcess node, String... sentence) throws IOException {
+    private void corrupt(Path file, ClusterNode node, String... sentence) throws IOException {
         corrupt(file, Files.size(file) / 2, node, sentence);
     }
 
-    private void corrupt(Path file, long bytesLeft, NodeProcess node, String... sentence) throws IOException {
+    private void corrupt(Path file, long bytesLeft, ClusterNode node, String... sentence) throws IOException {
         var whole = Files.readAllBytes(file);
         try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
             channel.truncate(bytesLeft);
@@ -161,14 +161,14 @@ class ServeIT {
     }
 
     /** Moves a file or directory away, checks that the node fails to start, and moves it back. */
-    private void missing(Path path, NodeProcess node, String sentence) throws IOException {
+    private void missing(Path path, ClusterNode node, String sentence) throws IOException {
         var elsewhere = Files.move(path, dir.resolve("elsewhere"));
         rejected(node, sentence);
         Files.move(elsewhere, path);
     }
 
     /** The same with an empty directory in its place, as when its disk is not mounted. */
-    private void emptied(Path directory, NodeProcess node, String sentence) throws IOException {
+    private void emptied(Path directory, ClusterNode node, String sentence) throws IOException {
         var elsewhere = Files.move(directory, dir.resolve("elsewhere"));
         Files.createDirectory(directory);
         rejected(node, sentence);
@@ -176,10 +176,12 @@ class ServeIT {
         Files.move(elsewhere, directory);
     }
 
-    private void rejected(NodeProcess node, String... sentence) {
-        var result = serve("--data-dir", node.dataDir().toString());
-        assertThat(result.err()).contains(sentence);
-        assertThat(result.status()).isEqualTo(3);
+    private void rejected(ClusterNode node, String... sentence) {
+        int loggedBefore = node.log().length();
+        node.start();
+        assertThat(node.awaitExit()).isEqualTo(3);
+        String log = node.log();
+        assertThat(log.substring(log.indexOf("aitta: ", loggedBefore))).contains(sentence);
     }
 
     private static Path only(Path directory, String part) throws IOException {
@@ -221,7 +223,6 @@ class ServeIT {
     // ---- it may not belong to the cluster ------------------------------------------------------------------------
 
     @Test
-    @Tag("shared")
     void aSecondProcessWithARunningNodesIdIsRejectedAndTheFirstKeepsServing() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);

@@ -15,9 +15,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Running clusters that tests share, one test at a time, because starting a cluster takes longer than most tests. Tests
- * with the tag {@code shared} use one cluster of three nodes until their JVM exits. Any other cluster stops with its test
- * class, because even an idle node uses a tenth of a core. For the same reason, Maven runs the tests with that tag in
- * JVMs of their own.
+ * with the tag {@code shared} use one cluster of three forked nodes until their JVM exits. Any other cluster stops with
+ * its test class, because an idle cluster uses a tenth of a core.
  */
 final class SharedClusters implements ExtensionContext.Store.CloseableResource {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Tests the smallest and the largest keys and values, more data than memory, and the same keys written many times. Two nodes are enough for the large amounts: each has primaries and secondaries. */
 @Timeout(360)
 @Tag("timing")
+@Tag("forked")
 class SizeIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MAX_KEY_BYTES = 1 << 10;
@@ -33,7 +34,7 @@ class SizeIT {
     @Test
     @Tag("shared")
     void theSmallestAndLargestKeysAndValuesSurviveAKill() {
-        var cluster = stage.shared(Cluster.Plan.of(3));
+        var cluster = stage.shared(Cluster.Plan.forked(3));
         var keys = cluster.client(TIMEOUT).table(stage.ownTable());
         var longKeys = List.of(
                 randomBytes(MAX_KEY_BYTES), randomBytes(MAX_KEY_BYTES), ByteString.copyFrom(new byte[MAX_KEY_BYTES]));
@@ -108,7 +109,7 @@ class SizeIT {
                 writeAll(table, keys, valueBytes, stage.random().nextLong());
             }
             curve.add(cluster.nodes().stream()
-                            .mapToLong(NodeProcess::diskBytes)
+                            .mapToLong(ClusterNode::diskBytes)
                             .max()
                             .orElseThrow()
                     >> 20);

@@ -43,6 +43,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("shared")
 @Tag("timing")
+@Tag("forked")
 class SlowClientsIT {
     private static final boolean FULL = Boolean.getBoolean("aitta.slow-clients.full");
     private static final int VALUES = 64;
@@ -279,7 +280,7 @@ class SlowClientsIT {
     }
 
     private List<Long> heaps() {
-        return cluster.nodes().stream().map(NodeProcess::liveHeapBytes).toList();
+        return cluster.nodes().stream().map(ClusterNode::liveHeapBytes).toList();
     }
 
     private void writeLargeValues() {
@@ -298,7 +299,7 @@ class SlowClientsIT {
         return channels.get(number % CONNECTIONS);
     }
 
-    private ManagedChannel open(NodeProcess node) {
+    private ManagedChannel open(ClusterNode node) {
         var channel = node.newChannel();
         channels.add(channel);
         return channel;

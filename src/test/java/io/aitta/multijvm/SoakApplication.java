@@ -91,7 +91,7 @@ final class SoakApplication implements Load.Client {
             .flatMap(activity -> Collections.nCopies(activity.weight, activity).stream())
             .toList();
 
-    private final List<NodeProcess> nodes;
+    private final List<ClusterNode> nodes;
     private final String table;
     private final Random random;
     private final Map<Activity, Long> successes = new EnumMap<>(Activity.class);
@@ -103,7 +103,7 @@ final class SoakApplication implements Load.Client {
     private RespClient redis;
 
     /** @param nodes those to which it connects */
-    SoakApplication(List<NodeProcess> nodes, String table, Random random) {
+    SoakApplication(List<ClusterNode> nodes, String table, Random random) {
         this.nodes = nodes;
         this.table = table;
         this.random = random;
@@ -256,7 +256,7 @@ final class SoakApplication implements Load.Client {
         }
     }
 
-    private NodeProcess anyNode() {
+    private ClusterNode anyNode() {
         return nodes.get(random.nextInt(nodes.size()));
     }
 

@@ -50,7 +50,7 @@ final class SoakCluster implements AutoCloseable {
     private final SoakLog log;
     private final Random random;
     private final Cluster cluster;
-    private final NodeProcess survivor;
+    private final ClusterNode survivor;
     private final SoakSamples samples;
     private final AittaClient admin;
     private final List<SoakApplication> applications = new ArrayList<>();
@@ -235,7 +235,7 @@ final class SoakCluster implements AutoCloseable {
     private void recover() {
         assertThat(survivor.isAlive()).as("%s still runs", survivor).isTrue();
         cluster.heal();
-        cluster.nodes().forEach(NodeProcess::resume);
+        cluster.nodes().forEach(ClusterNode::resume);
         cluster.nodes().stream().filter(node -> !node.isAlive()).forEach(cluster::begin);
         settle();
     }

@@ -30,11 +30,11 @@ final class SoakSamples {
 
     private record Resource(String name, Growth growth, LongSupplier sample) {}
 
-    private final NodeProcess survivor;
+    private final ClusterNode survivor;
     private final Path file;
     private final List<Resource> resources = new ArrayList<>();
 
-    SoakSamples(Cluster cluster, NodeProcess survivor, Path file) {
+    SoakSamples(Cluster cluster, ClusterNode survivor, Path file) {
         this.survivor = survivor;
         this.file = file;
         add("threads", 8, () -> countProcessEntries("task"));
@@ -46,7 +46,7 @@ final class SoakSamples {
         add(
                 "disk_mib",
                 48L * cluster.nodes().size(),
-                () -> cluster.nodes().stream().mapToLong(NodeProcess::diskBytes).sum() >> 20);
+                () -> cluster.nodes().stream().mapToLong(ClusterNode::diskBytes).sum() >> 20);
     }
 
     private void add(String name, long tolerance, LongSupplier sample) {

@@ -19,7 +19,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** A table grows from 1 to 16 partitions, at night to 64, while {@link Load} uses and watches it. */
 @Timeout(600)
-@Tag("shared")
 @Tag("timing")
 class SplitIT {
     private static final String TABLE = "growing";
@@ -73,7 +72,7 @@ class SplitIT {
     }
 
     /** The node misses several generations of splits. */
-    private void killWhileSplitting(NodeProcess victim, int partitions, Load load) {
+    private void killWhileSplitting(ClusterNode victim, int partitions, Load load) {
         load.awaitProgress();
         int before = cluster.partitionsOf(TABLE);
         split(partitions);

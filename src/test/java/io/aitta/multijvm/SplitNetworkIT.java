@@ -110,7 +110,6 @@ class SplitNetworkIT {
     }
 
     @Test
-    @Tag("nightly")
     void aNodeThatStartedAloneWhileCutOffRejoinsTheOthers() {
         var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
         cluster.killAll();
@@ -125,11 +124,11 @@ class SplitNetworkIT {
         cluster.awaitWhole();
     }
 
-    private static int timesBegun(NodeProcess node) {
+    private static int timesBegun(ClusterNode node) {
         return node.log().split("This node begins the cluster", -1).length - 1;
     }
 
-    private static boolean rejectsAllQuickly(NodeProcess node, String table) {
+    private static boolean rejectsAllQuickly(ClusterNode node, String table) {
         var kv = KvGrpc.newBlockingStub(node.channel());
         for (int i = 0; i < KEYS; i++) {
             var key = Load.bytes("minority-" + i);
@@ -155,7 +154,7 @@ class SplitNetworkIT {
         }
     }
 
-    private static void servesEventualReads(NodeProcess node, String table) {
+    private static void servesEventualReads(ClusterNode node, String table) {
         var kv = KvGrpc.newBlockingStub(node.channel());
         for (int i = 0; i < KEYS; i++) {
             var get = GetRequest.newBuilder()

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * A JUnit extension for tests with real node processes. It creates clusters and chooses the random seed. After the test, it
- * stops all processes and removes their data, even if the test failed. In that case it also prints the last lines of
+ * A JUnit extension for tests with real nodes. It creates clusters and chooses the random seed. After the test, it
+ * stops all nodes and removes their data, even if the test failed. In that case it also prints the last lines of
  * the nodes' logs; the whole logs are in {@code target/multijvm}.
  */
 final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {

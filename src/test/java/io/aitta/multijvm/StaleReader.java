@@ -22,12 +22,12 @@ final class StaleReader {
     private static final int KEYS = 32;
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(20);
 
-    private final NodeProcess node;
+    private final ClusterNode node;
     private final Cluster cluster;
     private final String table;
     private final String prefix;
 
-    private StaleReader(NodeProcess node, Cluster cluster, String table, String prefix) {
+    private StaleReader(ClusterNode node, Cluster cluster, String table, String prefix) {
         this.node = node;
         this.cluster = cluster;
         this.table = table;
@@ -35,7 +35,7 @@ final class StaleReader {
     }
 
     /** Writes the keys the first time. */
-    static StaleReader of(NodeProcess node, Cluster cluster, String table, Random random) {
+    static StaleReader of(ClusterNode node, Cluster cluster, String table, Random random) {
         var reader = new StaleReader(node, cluster, table, "stale-" + random.nextInt(1_000_000) + "-");
         reader.writeAll("old");
         return reader;

@@ -7,7 +7,6 @@ import io.aitta.cli.Shell;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -16,7 +15,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * meets requests at and beyond the limits. These are more than a binlog keeps, so replicas that miss them need
  * snapshots.
  */
-@Tag("alone")
 class StormIT {
     /** Longer: {@code mvn verify -Pslow -Dit.test=StormIT -Daitta.storm.seconds=600}. */
     private static final long SECONDS = Long.getLong("aitta.storm.seconds", 15);

@@ -27,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -38,7 +37,6 @@ import org.junit.jupiter.api.io.TempDir;
  * meanwhile, and restores to random times must all have the right total.
  */
 @Timeout(900)
-@Tag("shared")
 class TransactionsIT {
     /** Further faults of all kinds, in a cluster of its own: {@code -Daitta.transactions.faults=10}. */
     private static final int FAULTS = Integer.getInteger("aitta.transactions.faults", 0);
@@ -122,7 +120,7 @@ class TransactionsIT {
         load.awaitProgress();
     }
 
-    private NodeProcess coordinator() {
+    private ClusterNode coordinator() {
         var request = DescribeTableRequest.newBuilder().setName(TABLE).build();
         var primaries = new ArrayList<String>();
         Await.until("the coordinator has a primary", LIMIT, () -> {

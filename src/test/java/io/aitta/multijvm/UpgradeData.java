@@ -52,7 +52,7 @@ final class UpgradeData {
      *
      * @param token the token of the table's user
      */
-    Tenant fill(NodeProcess node, String table, String token) {
+    Tenant fill(ClusterNode node, String table, String token) {
         try (var redis = new EveryType(node.redisAddress())) {
             logIn(redis, table, token);
             redis.fill();
@@ -75,7 +75,7 @@ final class UpgradeData {
     }
 
     /** Verifies through a node the tenant's keys, its script, and that its user has its role and no other. */
-    void verify(NodeProcess node, Tenant tenant) {
+    void verify(ClusterNode node, Tenant tenant) {
         verifyKeys(node, tenant.table(), tenant.token());
         try (var redis = new EveryType(node.redisAddress())) {
             logIn(redis, tenant.table(), tenant.token());
@@ -92,7 +92,7 @@ final class UpgradeData {
     }
 
     /** Verifies through a node that a table has exactly the keys that {@link #fill} writes. */
-    void verifyKeys(NodeProcess node, String table, String token) {
+    void verifyKeys(ClusterNode node, String table, String token) {
         try (var redis = new EveryType(node.redisAddress())) {
             logIn(redis, table, token);
             var found = content(redis);

@@ -256,7 +256,7 @@ public final class UpgradeTrial {
     }
 
     /** Makes a node the primary of the tenants' partitions, so that the reads come from that node's own store. */
-    private void verifyReplicasOn(NodeProcess node) {
+    private void verifyReplicasOn(ClusterNode node) {
         for (var tenant : tenants) {
             int partitions = cluster.partitionsOf(tenant.table());
             for (int partition = 0; partition < partitions; partition++) {
@@ -297,7 +297,7 @@ public final class UpgradeTrial {
     }
 
     /** Waits until a node reports that it runs this build, at the expected cluster version. */
-    private void awaitRelease(NodeProcess node, Build build) {
+    private void awaitRelease(ClusterNode node, Build build) {
         String what = node + " runs " + build.name() + " at cluster version " + clusterVersion;
         Await.until(what, TIMEOUT, () -> cluster.topologyOf(node).stream()
                 .filter(topology -> topology.getClusterVersion() == clusterVersion)
@@ -307,7 +307,7 @@ public final class UpgradeTrial {
     }
 
     /** Retries, because the orchestrator may be transferring the same primary after a restart. */
-    private void transferPrimary(String table, int partition, NodeProcess node) {
+    private void transferPrimary(String table, int partition, ClusterNode node) {
         var error = new AtomicReference<String>();
         Await.until(() -> node + " is the primary of " + table + "/" + partition + ": " + error, TIMEOUT, () -> {
             var result = shell().run("transfer-primary", table, Integer.toString(partition), node.id);

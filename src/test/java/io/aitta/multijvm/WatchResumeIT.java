@@ -37,7 +37,7 @@ class WatchResumeIT {
     final Stage stage = new Stage();
 
     private final AtomicLong counter = new AtomicLong();
-    private final Map<NodeProcess, Watcher> watchers = new HashMap<>();
+    private final Map<ClusterNode, Watcher> watchers = new HashMap<>();
     private volatile boolean isDone;
 
     @Test
@@ -113,14 +113,14 @@ class WatchResumeIT {
     }
 
     private static final class Watcher implements StreamObserver<WatchResponse> {
-        private final NodeProcess node;
+        private final ClusterNode node;
         private final long after;
         private final List<Long> values = new CopyOnWriteArrayList<>();
         private volatile ByteString token;
         private volatile Throwable end;
 
         /** @param after the counter's value at {@code from} */
-        Watcher(NodeProcess node, ByteString from, long after) {
+        Watcher(ClusterNode node, ByteString from, long after) {
             this.node = node;
             this.after = after;
             KvGrpc.newStub(node.channel())
@@ -134,7 +134,7 @@ class WatchResumeIT {
             Await.until("the watch on " + node + " has begun", LIMIT, () -> token != null || end != null);
         }
 
-        Watcher resumeAt(NodeProcess next) {
+        Watcher resumeAt(ClusterNode next) {
             Await.until("the old stream has failed", LIMIT, () -> end != null);
             return new Watcher(next, token, after + values.size());
         }

@@ -25,7 +25,7 @@ final class WriteGaps implements AutoCloseable {
 
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     private final List<SetRequest> requests;
-    private volatile List<NodeProcess> via;
+    private volatile List<ClusterNode> via;
     private int round;
 
     // Guarded by this.
@@ -36,7 +36,7 @@ final class WriteGaps implements AutoCloseable {
     private long longestNanos;
 
     /** Returns when every partition has acknowledged a write. */
-    WriteGaps(Cluster cluster, String table, List<NodeProcess> via) {
+    WriteGaps(Cluster cluster, String table, List<ClusterNode> via) {
         int partitions = cluster.partitionsOf(table);
         this.via = via;
         requests = IntStream.range(0, partitions)
@@ -66,7 +66,7 @@ final class WriteGaps implements AutoCloseable {
                 .orElseThrow();
     }
 
-    void via(List<NodeProcess> nodes) {
+    void via(List<ClusterNode> nodes) {
         via = nodes;
     }
 

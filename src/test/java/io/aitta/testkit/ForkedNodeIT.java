@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Some tests leave the node broken. Each must find it ready. */
 @Timeout(240)
+@Tag("forked")
 class ForkedNodeIT {
     @RegisterExtension
     static final AittaExtension aitta = AittaExtension.cluster(1);

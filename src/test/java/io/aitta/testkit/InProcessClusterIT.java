@@ -3,12 +3,8 @@ package io.aitta.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.Await;
 import io.aitta.storage.rocksdb.RocksStore;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -25,20 +21,15 @@ class InProcessClusterIT {
             AittaExtension.inProcessCluster(3).withLinks().set("aitta.store.checkpoint-interval", "1h");
 
     @Test
-    void aKilledNodeDoesNotLeaveTheClusterOrFlushItsStore() {
+    void aKilledNodeLosesWhatItsStoreHasNotFlushed() {
         var table = aitta.createTable(1);
         table.increment("visits", 1).await();
         var victim = aitta.primaryOf(table.name(), "visits");
-        var witness = aitta.nodes().stream()
-                .filter(node -> node != victim)
-                .findFirst()
-                .orElseThrow();
+
         long version = table.set("unflushed", "kept").await();
 
         victim.kill();
 
-        Await.until("another node finds it unreachable", () -> unreachableFrom(witness)
-                .contains(victim.clusterAddress()));
         try (var store = RocksStore.open(victim.dataDir().resolve("store"), 8 << 20, 4 << 20)) {
             assertThat(store.partitions())
                     .filteredOn(partition -> partition.table().equals(table.name()))
@@ -89,19 +80,5 @@ class InProcessClusterIT {
         var misspelt = new Deployment.Spec(1, Map.of("aitta.grpc.prot", "1"), Optional.empty(), false);
         assertThatThrownBy(misspelt::start)
                 .hasMessageContainingAll("n1 has exited with status 2", "did you mean aitta.grpc.port?");
-    }
-
-    /** What Pekko Cluster on a node says about the members that it cannot reach. A member that has left is not among them. */
-    private static String unreachableFrom(TestNode node) {
-        var members = URI.create("http://" + node.host() + ":" + node.ports().http() + "/cluster/members");
-        try (var in = members.toURL().openStream()) {
-            return new ObjectMapper()
-                    .readTree(in)
-                    .get("unreachable")
-                    .findValuesAsText("node")
-                    .toString();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 }

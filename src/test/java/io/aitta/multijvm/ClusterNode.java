@@ -19,7 +19,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** A node of a {@link Cluster}: the test kit's node, with an address of its own and probes for its heap and disk. */
-final class NodeProcess extends TestNode {
+final class ClusterNode extends TestNode {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
 
     final String id;
@@ -28,7 +28,7 @@ final class NodeProcess extends TestNode {
     private Optional<Path> patch = Optional.empty();
     private Optional<Path> previousJar = Optional.empty();
 
-    NodeProcess(String id, String address, Path dataDir, Path logFile) {
+    ClusterNode(String id, String address, Path dataDir, Path logFile) {
         super(id, address, dataDir, logFile);
         this.id = id;
         this.address = address;

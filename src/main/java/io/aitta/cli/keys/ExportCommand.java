@@ -305,12 +305,12 @@ final class ExportCommand extends CliCommand {
         }
     }
 
-    @SuppressWarnings("try")
     private KeyRange range() {
         KeyRange range = prefix == null ? KeyRange.all() : KeyRange.ofPrefix(prefix);
         return tag == null ? range : range.withTag(Values.utf8(tag));
     }
 
+    @SuppressWarnings("try")
     private final class ToRedis implements RedisExporter.Listener {
         int run() {
             for (String option : List.of("--prefix", "--tag", "--overwrite", "--format", "--consistency")) {

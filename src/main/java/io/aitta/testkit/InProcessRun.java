@@ -14,10 +14,11 @@ import java.util.concurrent.CompletableFuture;
 /** Runs an {@link AittaNode} in the test's JVM. Like a process, the node starts in the background. */
 final class InProcessRun implements NodeRun {
     /**
-     * A node sizes its cache as if it had the heap to itself, and fills it in the end. This is the size in a forked node,
-     * so that several nodes fit into one heap.
+     * A node sizes its cache and its clients' memory as if it had the heap to itself. These are the sizes in a forked
+     * node, so that several nodes fit into one heap. The limits of values and requests follow from the clients' memory.
      */
-    private static final String ROW_CACHE = "32 MiB";
+    private static final Map<String, String> SMALL_NODE =
+            Map.of("aitta.store.row-cache", "32 MiB", "aitta.limits.memory", "64 MiB");
 
     /** Never completes if the node cannot start. */
     private final CompletableFuture<AittaNode> started = new CompletableFuture<>();
@@ -26,7 +27,8 @@ final class InProcessRun implements NodeRun {
 
     /** @param logFile gets the reason if the node exits by itself */
     InProcessRun(Map<String, String> settings, Path logFile) {
-        var builder = AittaNode.builder().set("aitta.store.row-cache", ROW_CACHE);
+        var builder = AittaNode.builder();
+        SMALL_NODE.forEach(builder::set);
         settings.forEach(builder::set);
         exit = CompletableFuture.supplyAsync(
                 () -> run(builder, logFile), task -> new Thread(task, "aitta-testkit-node").start());

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.time.Duration;
 import java.util.Map;
@@ -71,6 +73,19 @@ class InProcessClusterIT {
         long begun = System.nanoTime();
         table.set("far", "yes").await();
         assertThat(Duration.ofNanos(System.nanoTime() - begun)).isGreaterThan(Duration.ofMillis(175));
+    }
+
+    /** With the limits of a node that has the heap to itself, a few large writes would exhaust the shared heap. */
+    @Test
+    void aNodeHasTheSizeLimitsOfAForkedNode() {
+        var table = aitta.client().table("default");
+        String largest = "x".repeat(4 << 20);
+
+        table.set("large", largest).await();
+
+        assertThatThrownBy(() -> table.set("large", largest + "x").await())
+                .isInstanceOfSatisfying(AittaException.class, rejected -> assertThat(rejected.reason())
+                        .isEqualTo(ErrorReason.VALUE_TOO_LARGE));
     }
 
     @Test

@@ -24,8 +24,17 @@ final class ForkedRun implements NodeRun {
         words.add("-Djava.util.concurrent.ForkJoinPool.common.parallelism=4");
         words.addAll(List.of("-cp", System.getProperty("java.class.path")));
         words.addAll(jvmOptions);
+        var overrides = new ArrayList<String>();
+        // The command takes only Aitta's own settings. Those of Pekko are system properties.
+        settings.forEach((key, value) -> {
+            if (key.startsWith("pekko.")) {
+                words.add("-D" + key + "=" + value);
+            } else {
+                overrides.addAll(List.of("-D", key + "=" + value));
+            }
+        });
         words.addAll(List.of("io.aitta.cli.Aitta", "serve"));
-        settings.forEach((key, value) -> words.addAll(List.of("-D", key + "=" + value)));
+        words.addAll(overrides);
         words.addAll(
                 List.of("--stop-with", Long.toString(ProcessHandle.current().pid())));
         try {

@@ -354,10 +354,15 @@ class MemoryBudgetIT {
         return metric("aitta_client_evictions_total") - evictionsBefore;
     }
 
+    /** Asks again after a timeout: on a starved machine, an attack can delay the response for many seconds. */
     private long metric(String name) {
-        return node.get("/metrics")
-                .orElseThrow(() -> new AssertionError(node + " does not respond:\n" + node.logTail()))
-                .body()
+        var bodies = new ArrayList<String>();
+        Await.until(() -> node + " responds:\n" + node.logTail(), TIMEOUT, () -> {
+            assertThat(node.isAlive()).as(node::logTail).isTrue();
+            node.get("/metrics").ifPresent(response -> bodies.add(response.body()));
+            return !bodies.isEmpty();
+        });
+        return bodies.get(0)
                 .lines()
                 .filter(line -> line.startsWith(name + " ") || line.startsWith(name + "{"))
                 .map(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))

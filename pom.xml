@@ -635,13 +635,10 @@
                 </configuration>
               </execution>
               <execution>
-                <!-- Nodes in JVMs of their own, whose starts would starve other clusters. -->
+                <!-- Nodes in JVMs of their own, one class at a time: on two slow cores, two such clusters starve each other. -->
                 <id>forked</id>
                 <goals><goal>integration-test</goal></goals>
-                <configuration>
-                  <forkCount>2</forkCount>
-                  <groups>forked</groups>
-                </configuration>
+                <configuration><groups>forked</groups></configuration>
               </execution>
               <execution>
                 <!-- Tests that take all CPU time, or in which no node may pause. The goal 'verify' above reports their failures too. -->

@@ -29,6 +29,7 @@ import picocli.CommandLine.Option;
             RestartsTrial.class,
             TransactionsCompare.class,
             ScalingCompare.class,
+            CacheCompare.class,
             DistanceCompare.class,
             RegionsTrial.class
         },

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,7 +40,7 @@ final class ScalingCompare implements Callable<Integer> {
     private static final double MIN_SHARE_OF_RATE = 0.97;
 
     /** On a small machine, the optimizing compilers of six JVMs would take more CPU time than the load, for many minutes. */
-    private static final String JAVA_OPTIONS = TableCluster.javaOptions("-Xms1g -Xmx1g -XX:TieredStopAtLevel=1");
+    static final String JAVA_OPTIONS = TableCluster.javaOptions("-Xms1g -Xmx1g -XX:TieredStopAtLevel=1");
 
     @Option(
             names = "--rate",
@@ -97,7 +98,7 @@ final class ScalingCompare implements Callable<Integer> {
         try (var cluster =
                 new TableCluster(options.servers(nodes, "scaling-" + nodes), options.launcher, JAVA_OPTIONS)) {
             var data = cluster.create("data", partitions);
-            fill(data);
+            fill(data, keys, ScalingCompare::value);
             var load = new RequestLoad(() -> request(data));
             // At full speed, the JVMs compile sooner. The steady load then lets their compilers finish.
             load.run(CLIENTS, 0, options.warmUp.dividedBy(2));
@@ -133,10 +134,10 @@ final class ScalingCompare implements Callable<Integer> {
         }
     }
 
-    private void fill(AittaTable data) {
+    static void fill(AittaTable data, int keys, Supplier<ByteString> values) {
         for (int from = 0; from < keys; from += KEYS_AT_ONCE) {
             var entries = IntStream.range(from, Math.min(keys, from + KEYS_AT_ONCE))
-                    .mapToObj(number -> Map.entry(key(number), value()))
+                    .mapToObj(number -> Map.entry(key(number), values.get()))
                     .toList();
             for (WriteOutcome outcome : data.multiSet(entries).await()) {
                 if (!(outcome instanceof WriteOutcome.Written)) {
@@ -156,7 +157,7 @@ final class ScalingCompare implements Callable<Integer> {
                 : data.set(key(random.nextInt(keys)), value());
     }
 
-    private static ByteString key(int number) {
+    static ByteString key(int number) {
         return ByteString.copyFromUtf8("key-" + number);
     }
 

@@ -6,7 +6,9 @@ import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
+import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -60,6 +62,19 @@ final class TableCluster implements AutoCloseable {
         var table = client.table(name);
         Accounts.transfer(table, Accounts.HOT).toCompletableFuture().join();
         return table;
+    }
+
+    /** Creates a table as the guide advises for a cache: a single Redis, of which every node is a master. */
+    AittaTable createStandalone(String name, int partitions) {
+        client.admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(name)
+                        .setPartitions(partitions)
+                        .setSinglePartition(true)
+                        .setReplicas(REPLICAS)
+                        .setOptions(TableOptions.newBuilder().setRedisMode(RedisMode.REDIS_MODE_STANDALONE))
+                        .build());
+        return client.table(name);
     }
 
     /** The node that has the primary of a table's coordinator. */

@@ -9,9 +9,9 @@ import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.cluster.ClusterView.Member;
+import io.aitta.api.redis.cluster.MasterName;
 import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.api.redis.push.Subscriptions;
-import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.ReservedChannels;
 import io.aitta.proto.record.v1.Publication;
@@ -26,14 +26,13 @@ import java.util.stream.Stream;
 
 /**
  * Lets clients use this node as a Redis Sentinel. It does no monitoring and holds no elections: it reports what the
- * topology says. Each table is a master name. Any valid token may query it, just as any token may read the topology.
+ * topology says. See {@link MasterName}. Any valid token may query it, just as any token may read the topology.
  *
  * <p>The Sentinel port and the Redis port both respond to SENTINEL. The Sentinel port lists the other nodes' Sentinel
  * ports as its fellow Sentinels, and the Redis port lists their Redis ports. So a client is never sent to a port that
  * its firewall may block. Thread-safe.
  */
 public final class Sentinel {
-    private static final String ALIAS = "mymaster";
 
     /** The clients that are told the same address for a master name. */
     private record Audience(String name, boolean isExternal) {}
@@ -52,16 +51,16 @@ public final class Sentinel {
     /** Publishes +switch-master to this node's subscribers, for each master that has changed since the last call. */
     public synchronized void announce() {
         var routing = tables.now();
-        announced.keySet().removeIf(known -> !routing.hasTable(tableOf(known.name())));
-        names(routing).forEach(name -> {
+        announced.keySet().removeIf(known -> MasterName.find(routing, known.name())
+                .isEmpty());
+        MasterName.all(routing).forEach(name -> {
             announce(routing, new Audience(name, false));
             announce(routing, new Audience(name, true));
         });
     }
 
     private void announce(RoutingTable routing, Audience to) {
-        var master =
-                ReplicationView.of(routing, tableOf(to.name()), to.isExternal()).master();
+        var master = named(routing, to.name()).view(routing, to.isExternal()).master();
         if (master == null) {
             return;
         }
@@ -78,22 +77,23 @@ public final class Sentinel {
         }
     }
 
-    private static Stream<String> names(RoutingTable routing) {
-        return Stream.concat(Stream.of(ALIAS), routing.tables().stream().map(table -> table.name()))
-                .filter(name -> !name.startsWith("_") && routing.hasTable(tableOf(name)))
-                .distinct()
-                .sorted();
+    private static MasterName named(RoutingTable routing, String name) {
+        return MasterName.find(routing, name)
+                .orElseThrow(() -> new RedisException("ERR No such master with that name"));
     }
 
-    private static String tableOf(String name) {
-        return name.equals(ALIAS) ? Client.DEFAULT_TABLE : name;
+    private static ReplicationView viewOf(Request request, RoutingTable routing, String name) {
+        var named = named(routing, name);
+        return named.partition().isPresent()
+                ? named.view(routing, request.client.isExternal)
+                : request.replication(routing, named.table());
     }
 
     /** ROLE on the Sentinel port. */
     public static Plan role(Request request) {
         var routing = request.services.routing().now();
-        return Reply.lazy(() ->
-                Reply.of(List.of(ReplicationView.SENTINEL_MODE, names(routing).toList())));
+        return Reply.lazy(() -> Reply.of(
+                List.of(ReplicationView.SENTINEL_MODE, MasterName.all(routing).toList())));
     }
 
     /** The Sentinel section of INFO, which only the Sentinel port has. */
@@ -101,8 +101,8 @@ public final class Sentinel {
         var routing = request.services.routing().now();
         long sentinels = others(request, routing).count() + 1;
         var masters = new LinkedHashMap<String, Object>();
-        names(routing).forEach(name -> {
-            var view = request.replication(routing, tableOf(name));
+        MasterName.all(routing).forEach(name -> {
+            var view = viewOf(request, routing, name);
             if (view.master() != null) {
                 masters.put(
                         "master" + masters.size(),
@@ -123,15 +123,13 @@ public final class Sentinel {
         return switch (request.word(1)) {
             case "MYID" -> Reply.bulk(ClusterView.nameOf(self(request)));
             case "MASTERS" ->
-                Reply.lazy(() -> Reply.of(names(routing)
-                        .filter(name -> ReplicationView.of(routing, tableOf(name), request.client.isExternal)
-                                        .master()
-                                != null)
+                Reply.lazy(() -> Reply.of(MasterName.all(routing)
+                        .filter(name -> viewOf(request, routing, name).master() != null)
                         .map(name -> master(request, routing, name))
                         .toList()));
             case "GET-MASTER-ADDR-BY-NAME" -> {
                 request.requireSize(3);
-                if (!routing.hasTable(tableOf(request.text(2)))) {
+                if (MasterName.find(routing, request.text(2)).isEmpty()) {
                     yield Reply.NIL_ARRAY;
                 }
                 var master = view(request, routing).knownMaster();
@@ -170,11 +168,8 @@ public final class Sentinel {
     /** The view of the master name in the request. Throws if there is no such table, or no reachable voter. */
     private static ReplicationView view(Request request, RoutingTable routing) {
         request.requireSize(3);
-        String table = tableOf(request.text(2));
-        if (table.startsWith("_") || !routing.hasTable(table)) {
-            throw new RedisException("ERR No such master with that name");
-        }
-        var view = request.replication(routing, table);
+        String table = named(routing, request.text(2)).table();
+        var view = viewOf(request, routing, request.text(2));
         if (view.master() == null) {
             throw new RedisException("NOQUORUM no voter of the table '" + table + "' can be reached");
         }
@@ -214,7 +209,7 @@ public final class Sentinel {
     }
 
     private static Map<String, String> master(Request request, RoutingTable routing, String name) {
-        var view = request.replication(routing, tableOf(name));
+        var view = viewOf(request, routing, name);
         long others = others(request, routing).count();
         var fields = instance(name, view.knownMaster(), routing.isCutOff() ? "s_down,master" : "master");
         fields.put("role-reported", "master");
@@ -235,15 +230,16 @@ public final class Sentinel {
     }
 
     /**
-     * SENTINEL FAILOVER: transfers the primary of the partition that owns slot 0 to another voter. As in Redis, OK does
+     * SENTINEL FAILOVER: transfers the primary of the master name's partition to another voter. As in Redis, OK does
      * not promise that the transfer is complete.
      */
     private static Plan failover(Request request, RoutingTable routing) {
         var services = request.services;
         var master = view(request, routing).knownMaster();
-        String table = NumberedDatabases.settingsTableOf(routing::hasTable, tableOf(request.text(2)));
+        var id = named(routing, request.text(2)).partitionIn(routing);
+        String table = id.table();
         services.permissions().require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
-        int partition = routing.table(table).slots().partitionOfSlot(0);
+        int partition = id.partition();
         String target = routing.table(table).replicasOf(partition).stream()
                 .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
                 .map(replica -> replica.getNode())

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.api.RoutingTable;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Topology;
 import java.util.List;
@@ -41,6 +42,42 @@ class ReplicationViewTest {
         topology.getNodesBuilderList()
                 .forEach(node -> node.setDistant(!node.getId().startsWith("e")));
         assertThat(new RoutingTable(topology.build()).isCutOff()).isFalse();
+    }
+
+    @Test
+    void eachPartitionOfAStandaloneTableIsAMasterNameThatFailsOver() {
+        var topology = topology();
+        topology.getTablesBuilder(0).setPartitions(2);
+        topology.getPartitionsBuilder(0).setLastSlot(8_191);
+        var upper = topology.addPartitionsBuilder()
+                .setTable("t")
+                .setPartition(1)
+                .setFirstSlot(8_192)
+                .setLastSlot(SlotRange.ALL.last());
+        upper.addReplicasBuilder().setNode("e2").setRole(Role.ROLE_PRIMARY);
+        upper.addReplicasBuilder().setNode("e3").setRole(Role.ROLE_SECONDARY);
+        assertThat(masters(topology)).containsExactly("t at e1");
+
+        topology.getTablesBuilder(0).getOptionsBuilder().setRedisMode(RedisMode.REDIS_MODE_STANDALONE);
+        assertThat(masters(topology)).containsExactly("t at e1", "t.0 at e1", "t.1 at e2");
+        assertThat(List.of("t.2", "t.01", "t.", "u.0"))
+                .allMatch(name -> MasterName.find(new RoutingTable(topology.build()), name)
+                        .isEmpty());
+
+        topology.getNodesBuilderList().stream()
+                .filter(node -> node.getId().equals("e2"))
+                .forEach(node -> node.setState(NodeState.NODE_STATE_UNREACHABLE));
+        assertThat(masters(topology)).contains("t.1 at e3");
+    }
+
+    private static List<String> masters(Topology.Builder topology) {
+        var routing = new RoutingTable(topology.build());
+        return MasterName.all(routing)
+                .map(name -> {
+                    var view = MasterName.find(routing, name).orElseThrow().view(routing, false);
+                    return name + " at " + view.knownMaster().id();
+                })
+                .toList();
     }
 
     private static List<String> replicasListedBy(String node, Topology topology) {

@@ -17,6 +17,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.PartitionRoute;
+import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
@@ -326,6 +327,11 @@ public final class RoutingTable {
         /** Whether the table has several partitions, and must hide that from Redis clients. */
         public boolean isSplitSingleRedis() {
             return ids.length > 1 && table.hasCoordinator() && !isRedisCluster();
+        }
+
+        /** Whether the commands of a Redis connection keep their order across partitions, now or after a split. */
+        public boolean ordersPipelinesAcrossPartitions() {
+            return !isRedisCluster() && table.getOptions().getPipelineOrder() != PipelineOrder.PIPELINE_ORDER_PARTITION;
         }
 
         public boolean splitsByItself() {

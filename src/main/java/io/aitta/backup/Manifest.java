@@ -168,7 +168,7 @@ public record Manifest(
 
         /**
          * Sets every option explicitly. An option that was never set gets its default: zero, empty, or the first enum
-         * constant after UNSPECIFIED.
+         * constant after UNSPECIFIED. The exception is the pipeline order, with which release 0.3.0 could not read the backup.
          */
         private static TableOptions withDefaults(TableOptions options) {
             var all = TableOptions.newBuilder();
@@ -176,7 +176,7 @@ public record Manifest(
                 boolean isEnum = field.getType() == FieldDescriptor.Type.ENUM;
                 all.setField(field, isEnum ? field.getEnumType().findValueByNumber(1) : all.getField(field));
             }
-            return all.mergeFrom(options).build();
+            return all.clearPipelineOrder().mergeFrom(options).build();
         }
 
         public int partitions() {

@@ -11,6 +11,9 @@ import java.util.Arrays;
 public enum Feature {
     /** Everything in release 0.3.0, which is always enabled. */
     BASE(3),
+
+    /** The table option {@code pipeline_order}. */
+    PIPELINE_ORDER(4),
     /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
     PACKED_OUTCOMES(4);
 

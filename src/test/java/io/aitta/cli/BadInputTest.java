@@ -87,6 +87,7 @@ class BadInputTest {
                 wrong("txn --then 'incr a x'", "an amount is a whole number within 64 bits, not 'x'"),
                 wrong("txn --file /no/such", "aitta txn: there is no file '/no/such'"),
                 wrong("table alter t", "nothing to change; give --auto-splits, --manual-splits, --default-ttl"),
+                wrong("table alter t --pipeline-order x", "--pipeline-order is table or partition"),
                 wrong("table alter t --redis-mode x", "--redis-mode is one of auto, cluster or standalone"),
                 wrong("table alter t --default-ttl x", "'x' is not a time above zero"),
                 wrong("table alter t --default-consistency x", "--default-consistency is one of strong, session or"),

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -39,7 +40,7 @@ class LostCoordinatorIT {
         cluster.awaitWhole();
         var commands = new AdminCommands(cluster);
         var all = new Shell(cluster.node(1).endpoint().toString());
-        succeeds(all, "table create t --manual-splits --replicas 1");
+        succeeds(all, "table create t --manual-splits --replicas 1 --pipeline-order partition");
         succeeds(all, "rebalance pause");
         succeeds(all, "table split t --partitions 2 --wait --within 90s");
         ClusterNode lost = moveCoordinatorAside(cluster, commands, all);
@@ -56,6 +57,7 @@ class LostCoordinatorIT {
         stage.say("%s", check(shell));
         Await.until("a key that was not locked is written", LIMIT, () -> succeeds(table, "SET", "c", "1"));
 
+        pipelineWritesToBothPartitions(others.get(0));
         String recover = "--timeout 30s partition recover t coordinator --unsafe --yes-i-accept-loss";
         assertThat(shell.runLine(recover).status()).as("its node may come back").isNotZero();
         Await.until(
@@ -111,6 +113,17 @@ class LostCoordinatorIT {
             threads.shutdown();
         }
         writers.forEach(CompletableFuture::join);
+    }
+
+    /** With the default pipeline order, so long a run of writes would need the coordinator. */
+    private static void pipelineWritesToBothPartitions(ClusterNode node) {
+        try (var redis = new RespClient(node.redisAddress())) {
+            assertThat(redis.call("SELECT", TABLE)).isEqualTo("OK");
+            redis.write("INCR {a}n\r\nINCR {b}n\r\n".repeat(5));
+            for (int i = 0; i < 10; i++) {
+                assertThat(redis.reply()).hasToString("" + (i / 2 + 1));
+            }
+        }
     }
 
     private static boolean areUnlocked(AittaTable table) {

@@ -16,7 +16,8 @@ import java.util.Set;
  * <ul>
  *   <li>A table that presents itself as a single Redis has one {@link PartitionQueue} for all its partitions, so commands
  *       take effect in the order of the connection.
- *   <li>A table that presents itself as a Redis Cluster has a queue for each partition, and the queues run concurrently.
+ *   <li>A table that presents itself as a Redis Cluster, or whose pipeline order is {@code partition}, has a queue for
+ *       each partition, and the queues run concurrently.
  *       A step for the coordinator shares keys with any of them. So it waits until they are empty, and later steps for
  *       partitions wait for it.
  * </ul>
@@ -37,7 +38,9 @@ final class StepQueues {
 
     /** The id of a step's queue. */
     static PartitionId queueOf(Step step) {
-        return step.table.isSplitSingleRedis() ? step.partition.coordinator() : step.partition;
+        return step.table.isSplitSingleRedis() && step.table.ordersPipelinesAcrossPartitions()
+                ? step.partition.coordinator()
+                : step.partition;
     }
 
     /** @param isContinued whether this is a follow-up step, which runs before the steps of later commands */

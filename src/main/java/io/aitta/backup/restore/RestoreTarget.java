@@ -18,6 +18,7 @@ import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListUsersRequest;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoredScript;
@@ -186,10 +187,18 @@ public interface RestoreTarget {
 
         @Override
         public void alter(String name, TableBackup like) {
+            var options = like.options().toBuilder().clearOrderedIndex();
+            // A backup has this option only if it was set, and a cluster accepts the option only from version 4.
+            if (!options.hasPipelineOrder()
+                    && table(name)
+                            .filter(found -> found.getOptions().hasPipelineOrder())
+                            .isPresent()) {
+                options.setPipelineOrder(PipelineOrder.PIPELINE_ORDER_TABLE);
+            }
             admin().alterTable(AlterTableRequest.newBuilder()
                     .setSharded(like.sharded())
                     .setName(name)
-                    .setOptions(like.options().toBuilder().clearOrderedIndex())
+                    .setOptions(options)
                     .build());
         }
 

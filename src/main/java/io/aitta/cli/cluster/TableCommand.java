@@ -19,6 +19,7 @@ import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
+import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
@@ -165,7 +166,7 @@ final class TableCommand extends CommandGroup {
         int execute() {
             if (!options.isGiven() && !autoSplits && !manualSplits) {
                 throw CommandException.badInput("nothing to change; give --auto-splits, --manual-splits, --default-ttl,"
-                        + " --default-consistency, --max-value-size or --redis-mode");
+                        + " --default-consistency, --max-value-size, --redis-mode or --pipeline-order");
             }
             if (autoSplits && manualSplits) {
                 throw CommandException.badInput("give either --auto-splits or --manual-splits");
@@ -272,6 +273,12 @@ final class TableCommand extends CommandGroup {
             }
         }
 
+        static final class Orders extends ArrayList<String> {
+            Orders() {
+                super(List.of("table", "partition"));
+            }
+        }
+
         @Option(
                 names = "--default-ttl",
                 paramLabel = "TIME",
@@ -299,8 +306,22 @@ final class TableCommand extends CommandGroup {
                         + " standalone (every node is a master, for a load balancer).")
         private @Nullable String redisMode;
 
+        @Option(
+                names = "--pipeline-order",
+                paramLabel = "SCOPE",
+                completionCandidates = Orders.class,
+                description =
+                        "Where the pipelined commands of a Redis connection keep their order: in the table (the default), or"
+                                + " only in each partition, as in cluster mode. That is faster after a split, and safe if clients"
+                                + " await a reply before they send a command that depends on it.")
+        private @Nullable String pipelineOrder;
+
         boolean isGiven() {
-            return timeToLive != null || consistency != null || maxValueSize != null || redisMode != null;
+            return timeToLive != null
+                    || consistency != null
+                    || maxValueSize != null
+                    || redisMode != null
+                    || pipelineOrder != null;
         }
 
         TableOptions options() {
@@ -338,7 +359,19 @@ final class TableCommand extends CommandGroup {
                                                 + Text.quote(redisMode));
                         });
             }
+            if (pipelineOrder != null) {
+                options.setPipelineOrder(order(pipelineOrder));
+            }
             return options.build();
+        }
+
+        private static PipelineOrder order(String scope) {
+            return switch (scope) {
+                case "table" -> PipelineOrder.PIPELINE_ORDER_TABLE;
+                case "partition" -> PipelineOrder.PIPELINE_ORDER_PARTITION;
+                default ->
+                    throw CommandException.badInput("--pipeline-order is table or partition, not " + Text.quote(scope));
+            };
         }
 
         private static int bytes(String maxValueSize) {

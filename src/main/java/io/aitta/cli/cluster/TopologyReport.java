@@ -13,6 +13,7 @@ import io.aitta.proto.v1.NodeLoad;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.PartitionLoad;
+import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
@@ -103,6 +104,11 @@ final class TopologyReport {
                 + tables.stream()
                         .filter(table -> table.getOptions().getOrderedIndex())
                         .map(table -> table.getName() + " has an ordered index\n")
+                        .collect(Collectors.joining())
+                + tables.stream()
+                        .filter(table ->
+                                table.getOptions().getPipelineOrder() == PipelineOrder.PIPELINE_ORDER_PARTITION)
+                        .map(table -> table.getName() + " keeps the order of a pipeline only within a partition\n")
                         .collect(Collectors.joining())
                 + tables.stream().map(TopologyReport::redisMode).collect(Collectors.joining());
     }

@@ -3,6 +3,7 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Descriptions.count;
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -11,6 +12,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.PauseBalancingRequest;
+import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RedisMode;
@@ -71,7 +73,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it needs a table of one partition that splits only on command, because a split drops the index");
-        checkOptions(create.getOptions());
+        checkOptions(topology, create.getOptions());
         Validation.rejectIf(
                 topology.table(name).isPresent(),
                 ErrorReason.TABLE_EXISTS,
@@ -141,7 +143,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options",
                 "nothing to alter; give sharded, manual_splits, default_time_to_live_millis, default_read_consistency,"
-                        + " redis_mode or max_value_bytes");
+                        + " redis_mode, pipeline_order or max_value_bytes");
         if (alter.getManualSplits()) {
             Validation.rejectField(
                     alter.getSharded(), ErrorReason.BAD_OPTION, "manual_splits", "it is the opposite of sharded");
@@ -151,7 +153,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it is fixed when a table is created; export the keys into a new table");
-        checkOptions(alter.getOptions());
+        checkOptions(topology, alter.getOptions());
         TableInfo table = Validation.table(topology, alter.getName());
         TableInfo altered = table.withOptions(alter.getOptions());
         var next = topology.toBuilder();
@@ -178,7 +180,15 @@ final class TableRules {
      * Validates table options. The upper limit of {@code max_value_bytes} is a node setting, so it is not checked here,
      * but by the node that receives the request.
      */
-    private static void checkOptions(TableOptions options) {
+    private static void checkOptions(Topology topology, TableOptions options) {
+        if (options.hasPipelineOrder()) {
+            Validation.requireFeature(topology, Feature.PIPELINE_ORDER, "options.pipeline_order");
+            Validation.rejectField(
+                    options.getPipelineOrder() == PipelineOrder.UNRECOGNIZED || options.getPipelineOrderValue() == 0,
+                    ErrorReason.BAD_OPTION,
+                    "options.pipeline_order",
+                    "it must be PIPELINE_ORDER_TABLE or PIPELINE_ORDER_PARTITION");
+        }
         Validation.rejectField(
                 !options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdna]{0,64}"),
                 ErrorReason.BAD_OPTION,

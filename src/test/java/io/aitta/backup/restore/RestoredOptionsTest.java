@@ -7,6 +7,7 @@ import io.aitta.backup.BackupFixture;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.Manifest;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
@@ -25,6 +26,7 @@ class RestoredOptionsTest extends BackupFixture {
             .setMaxValueBytes(1_000)
             .setKeyspaceEvents("Ex")
             .setRedisMode(RedisMode.REDIS_MODE_STANDALONE)
+            .setPipelineOrder(PipelineOrder.PIPELINE_ORDER_PARTITION)
             .build();
 
     @TempDir
@@ -62,7 +64,18 @@ class RestoredOptionsTest extends BackupFixture {
                         .setMaxValueBytes(0)
                         .setKeyspaceEvents("")
                         .setRedisMode(RedisMode.REDIS_MODE_AUTO)
+                        .setPipelineOrder(PipelineOrder.PIPELINE_ORDER_TABLE)
                         .build());
+    }
+
+    /** Release 0.3.0 rejects a backup with an option that it does not know. */
+    @Test
+    void aBackupHasNoPipelineOrderUnlessItWasSet() throws IOException {
+        createTable("t", 1);
+        backUp();
+        dropTable("t");
+
+        assertThat(restoredOptions().hasPipelineOrder()).isFalse();
     }
 
     private void backUp() throws IOException {

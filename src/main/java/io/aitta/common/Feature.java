@@ -15,7 +15,10 @@ public enum Feature {
     /** The table option {@code pipeline_order}. */
     PIPELINE_ORDER(4),
     /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
-    PACKED_OUTCOMES(4);
+    PACKED_OUTCOMES(4),
+
+    /** Primaries serve their shares of a read across partitions, so that the read needs no coordinator. */
+    WATERMARK_READS(4);
 
     private final int version;
 

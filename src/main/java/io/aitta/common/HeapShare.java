@@ -29,7 +29,7 @@ public enum HeapShare {
     SESSIONS(1),
     /**
      * The keys that primaries have removed recently, which Redis's WATCH must notice. When such a record is evicted,
-     * the transactions whose WATCH is older than the record are aborted.
+     * the transactions whose WATCH is older than the record are aborted, and reads by an older watermark are repeated.
      */
     REMOVALS(1),
     /** Blocked commands at primaries. When the share is full, further blocking commands are rejected. */

@@ -282,7 +282,9 @@ final class TurnRunner {
             var record = session.toBuilder().setOutcome(UnsafeByteOperations.unsafeWrap(outcome));
             remembered.put(new SessionItem(session.getStamp()), new Remembered(operation.firstKey(), record.build()));
         }
-        return new Verdict.Answered(outcome, false);
+        boolean isRepeatable =
+                operation.operation().getIsRepeatable() && keys.isEmpty() && result.getPublishedIn() == 0;
+        return isRepeatable ? Verdict.Answered.unlogged(outcome) : new Verdict.Answered(outcome, false);
     }
 
     private @Nullable Outcome rejectionOf(TurnOperation operation, byte[] outcome) {

@@ -172,6 +172,12 @@ public final class DataCommands {
         return (long) request.getSeedHigh() << Integer.SIZE | Integer.toUnsignedLong(request.getSeed());
     }
 
+    /** Whether all commands of a complete request are reads. */
+    public static boolean onlyReads(RedisRequest request) {
+        return request.getCommandsList().stream()
+                .allMatch(command -> definitionOf(command).isRead());
+    }
+
     /** Whether a request can make the data larger. */
     public static boolean adds(RedisRequest request) {
         return isComplete(request)

@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.GrpcWrite.Checks;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.HashValue;
 import io.aitta.kv.types.Strings;
@@ -37,7 +38,7 @@ import java.util.OptionalLong;
  * The writes of the gRPC API that go to one partition. Each is an entry in {@link #ALL}, and a function from its request
  * to its response, without the header. Expired keys are treated as missing.
  */
-record KeyWrites(WriteView keys, TableSettings table) {
+record KeyWrites(KeySpace keys, TableSettings table) {
     static final List<GrpcWrite<?>> ALL = List.of(
             ofKey(SetRequest.getDefaultInstance(), GROW, KeyWrites::checkSet, KeyWrites::set)
                     .ifFast(set -> SetResponse.newBuilder()

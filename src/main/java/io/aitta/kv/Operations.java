@@ -9,6 +9,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.OperationOrBuilder;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PutBack;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -208,6 +209,11 @@ public final class Operations {
     /** Decodes an operation; empty if the bytes are not a complete operation. */
     public static Optional<Operation> decode(byte[] encoded) {
         return OperationType.decode(encoded);
+    }
+
+    /** Whether an operation is a gRPC transaction that cannot write, whichever of its branches runs. */
+    public static boolean onlyReads(OperationOrBuilder operation) {
+        return operation.hasTransaction() && Transactions.onlyReads(operation.getTransaction());
     }
 
     public static boolean hasScript(Operation operation) {

@@ -210,7 +210,7 @@ final class PartitionLocks {
                 || !step.getKeysList().stream().allMatch(key -> owns(owned, key))) {
             return StepOutcome.newBuilder().setStatus(StepOutcome.Status.MOVED);
         }
-        var next = withLocksOf(step, entry.keys().revision());
+        var next = withLocksOf(step, entry.keys().revision(), entry.keys().clockMillis());
         // A Step that adds to the locks of its turn never yields: whoever waits would meet the earlier locks again.
         if (locked.isEmpty() && LockedKeys.holdsAny(next)) {
             if (mustYield(next)) {
@@ -230,11 +230,15 @@ final class PartitionLocks {
         return bucket >= owned.firstBucket() && bucket <= owned.lastBucket();
     }
 
-    private Locks withLocksOf(Step step, long revision) {
+    private Locks withLocksOf(Step step, long revision, long nowMillis) {
         if (locked.isAll() || !step.hasAll() && step.getKeysList().stream().allMatch(locked::contains)) {
             return locked.message();
         }
-        var next = Locks.newBuilder().setTurn(step.getTurn()).setRecoveryEpoch(RecoveryEpochs.ofRevision(revision));
+        var next = Locks.newBuilder()
+                .setTurn(step.getTurn())
+                .setRecoveryEpoch(RecoveryEpochs.ofRevision(revision))
+                .setRevision(locked.isEmpty() ? revision : locked.message().getRevision())
+                .setTimeMillis(locked.isEmpty() ? nowMillis : locked.message().getTimeMillis());
         if (step.hasAll()) {
             return next.setAll(true).build();
         }

@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ReplyPacker;
@@ -21,6 +23,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Serves reads on any replica. A Redis command runs as on the primary, but over a {@link ReadView}. */
@@ -57,7 +60,17 @@ public final class Queries {
      * @param stored the key's row, expired or not
      */
     public static GetOutcome serve(GetOperation get, Optional<StoredValue> stored, long nowMillis) {
-        return serve(get, new ReadView(get.getKey(), stored, nowMillis), null);
+        Function<ByteString, Optional<StoredValue>> onlyKey = key -> {
+            Invariant.check(key.equals(get.getKey()), "a read of one value reads another key");
+            return stored;
+        };
+        return serve(get, new ReadView(onlyKey, nowMillis), null);
+    }
+
+    /** Serves a Redis read from values whose memory the caller has claimed. */
+    static GetOutcome serve(GetOperation get, ReadView values) {
+        return serve(
+                get, values, get.getMaxReplyBytes() > 0 ? new ReplyPacker(get.getMaxReplyBytes(), bytes -> {}) : null);
     }
 
     /**

@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,9 +30,9 @@ final class ReadView extends KeySpace {
         this.nowMillis = nowMillis;
     }
 
-    /** A view of one key whose row has been read already. Reading anything else is a bug. */
-    ReadView(ByteString key, Optional<StoredValue> row, long nowMillis) {
-        super(key, row);
+    /** A view of values that have been read already. Reading anything else is a bug. */
+    ReadView(Function<ByteString, Optional<StoredValue>> values, long nowMillis) {
+        super(values);
         this.revision = 0;
         this.nowMillis = nowMillis;
     }
@@ -48,6 +49,11 @@ final class ReadView extends KeySpace {
 
     @Override
     public boolean isReplaying() {
+        return false;
+    }
+
+    @Override
+    public boolean hasWritten() {
         return false;
     }
 

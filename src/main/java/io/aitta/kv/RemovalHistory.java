@@ -82,7 +82,7 @@ public final class RemovalHistory {
         return Hashing.farmHashFingerprint64().hashBytes(key.toByteArray()).asLong();
     }
 
-    /** The removals of one {@link Evaluator}. */
+    /** The removals of one {@link Evaluator}, or the {@link AppliedRemovals} of one replica. */
     final class OfPartition {
         /**
          * Values up to this version may have been removed without a record here. Invariant: the floor is at most the

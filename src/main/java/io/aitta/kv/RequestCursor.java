@@ -1,6 +1,5 @@
 package io.aitta.kv;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
 import io.aitta.kv.Evaluator.Request;
@@ -170,8 +169,7 @@ public final class RequestCursor {
         var kept = BatchOutcome.newBuilder();
         for (var answer : answers) {
             outcomes.add(answer.outcome());
-            kept.addOutcomes(
-                    answer.isInOwnSession() ? ByteString.EMPTY : UnsafeByteOperations.unsafeWrap(answer.outcome()));
+            kept.addOutcomes(UnsafeByteOperations.unsafeWrap(answer.logged()));
         }
         var stamp = request().stamp();
         if (stamp != null) {

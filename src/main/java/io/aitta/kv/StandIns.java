@@ -65,7 +65,7 @@ public final class StandIns {
     }
 
     /** XREAD or XREADGROUP for one of its streams. Their arguments end with all keys, and then all ids. */
-    private static RedisCommand ofStream(RedisCommand read, int streams, int position) {
+    static RedisCommand ofStream(RedisCommand read, int streams, int position) {
         int firstKey = read.getArgumentsCount() - 2 * streams;
         return RedisCommand.newBuilder()
                 .addAllArguments(read.getArgumentsList().subList(0, firstKey))

@@ -12,7 +12,9 @@ import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import io.aitta.proto.v1.TransactionResult;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /**
  * A transaction of the gRPC API runs first its comparisons, then its operations. Each operation sees the writes of the
@@ -57,6 +59,20 @@ final class Transactions {
         };
     }
 
+    static boolean onlyReads(TransactionRequest request) {
+        return Iterables.all(operations(request), TransactionOperation::hasGet);
+    }
+
+    /** The keys of which a transaction that only reads needs more than the version. */
+    static Set<ByteString> keysWithReadValues(TransactionRequest request) {
+        var keys = new HashSet<ByteString>();
+        request.getComparesList().stream()
+                .filter(compare -> compare.getCondition().hasValue())
+                .forEach(compare -> keys.add(compare.getKey()));
+        operations(request).forEach(operation -> keys.add(keyOf(operation)));
+        return keys;
+    }
+
     private static boolean adds(TransactionRequest request) {
         return Iterables.any(operations(request), write -> write.hasSet() || write.hasAppend() || write.hasIncrement());
     }
@@ -95,7 +111,7 @@ final class Transactions {
         checks.key(keyOf(operation), field + ".key");
     }
 
-    private static TransactionResponse run(KeyWrites writes, TransactionRequest request) throws Rejected {
+    static TransactionResponse run(KeyWrites writes, TransactionRequest request) throws Rejected {
         var keys = writes.keys();
         boolean succeeded = true;
         for (var compare : request.getComparesList()) {

@@ -56,7 +56,9 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
         var trials = new ArrayList<Trial>();
         var ofValues = new ArrayList<GetOperation>();
         for (var get : gets) {
-            if (readsOnlyValues(get)) {
+            if (get.hasSince()) {
+                trials.addAll(ofReads(get.getSince().getGetsList()));
+            } else if (readsOnlyValues(get)) {
                 ofValues.add(get);
             } else {
                 // A range is iterated sequentially, so loading it ahead helps only in parallel with other reads. For a

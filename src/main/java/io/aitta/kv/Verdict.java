@@ -1,13 +1,37 @@
 package io.aitta.kv;
 
+import io.aitta.kv.space.Rejected;
+import io.aitta.proto.v1.ErrorReason;
+
 /** What one log entry does with one operation of a request. */
 public sealed interface Verdict permits Verdict.Answered, Delayed {
     /**
      * The entry has the operation's outcome, and its writes if there are any.
      *
      * @param outcome a serialized {@code aitta.record.v1.Outcome}
-     * @param isInOwnSession whether the outcome was remembered under the operation's own session stamp. The lane's
-     *     session then stores an empty placeholder instead of a second copy
+     * @param logged what the lane's session keeps for a retry of the batch
      */
-    record Answered(byte[] outcome, boolean isInOwnSession) implements Verdict {}
+    record Answered(byte[] outcome, byte[] logged) implements Verdict {
+        private static final byte[] IN_OWN_SESSION = {};
+
+        private static final byte[] NOT_KEPT = Rejected.outcome(
+                        ErrorReason.NO_PRIMARY, "the response of the table's coordinator was lost; try the read again")
+                .toByteArray();
+
+        /**
+         * @param isInOwnSession whether the outcome was remembered under the operation's own session stamp. The lane's
+         *     session then stores an empty placeholder instead of a second copy
+         */
+        public Answered(byte[] outcome, boolean isInOwnSession) {
+            this(outcome, isInOwnSession ? IN_OWN_SESSION : outcome);
+        }
+
+        /**
+         * The outcome of a read that its sender can repeat. A retry gets a rejection, which is final for the lane. If the lane
+         * repeated the read, the later operations of its batch would have overtaken it.
+         */
+        public static Answered unlogged(byte[] outcome) {
+            return new Answered(outcome, NOT_KEPT);
+        }
+    }
 }

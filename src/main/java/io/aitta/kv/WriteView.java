@@ -154,8 +154,8 @@ final class WriteView extends KeySpace {
         forgetCachedRow();
     }
 
-    /** Whether the current operation has written. */
-    boolean hasWritten() {
+    @Override
+    public boolean hasWritten() {
         return writes.hasWritten();
     }
 

@@ -89,7 +89,15 @@ public record DataPlane(
         var calls = new NodeRpcClient(self, health, system);
         replicas.onLost(calls::lost);
         var bulkReads = new BulkReads(replicas, options.scans(), system, services.searches());
-        var router = new PartitionRouter(self, replicas, placements, requests, bulkReads, calls, services.onLaneBug());
+        var router = new PartitionRouter(
+                self,
+                replicas,
+                placements,
+                requests,
+                bulkReads,
+                calls,
+                environment.disk().store().workMemory(),
+                services.onLaneBug());
         var onReplicaThreads = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
         var responses = CriticalActors.start(system, router.behavior(), "partition-router", onReplicaThreads);
         requests.start(router.setResponseHandler(responses), router::connectionLost);

@@ -55,9 +55,28 @@ enum TurnBug {
     /** A partition applies a write set from before its recovery under locks that it has taken afterwards. */
     LOST_LOCK_IS_TAKEN_AGAIN,
     /** The affected turns lack those whose write sets the coordinator has lost. */
-    REPORT_IGNORES_COORDINATOR;
+    REPORT_IGNORES_COORDINATOR,
+
+    // ---- reads by watermark: the four rules, and then the cases around them --------------------------------------
+    WATERMARK_IGNORES_LOCKS,
+    WATERMARK_IS_LEARNED_LATE,
+    WATERMARK_READ_IGNORES_LOCK,
+    WATERMARK_ACCEPTS_MISSING_KEY,
+    /** A removal is recorded with the version of the removed value, as for WATCH. */
+    WATERMARK_USES_REMOVED_VERSION,
+    WATERMARK_IGNORES_EXPIRY,
+    /** A new primary judges the watermarks of its predecessor, without its removals. */
+    WATERMARK_SURVIVES_FAILOVER,
+    /** The child of a split judges the watermarks of its parent, without its removals. */
+    WATERMARK_SURVIVES_SPLIT,
+    WATERMARK_IGNORES_FLUSH,
+    WATERMARK_SURVIVES_RECOVERY,
+    /** A removal that the history has evicted leaves no trace. */
+    WATERMARK_FORGETS_REMOVAL,
+    /** The reads of a pipeline go to their partitions in parallel, and are not checked. */
+    WATERMARK_SKIPS_PIPELINE;
 
     boolean needsRecoveries() {
-        return compareTo(LOST_LOCK_IS_NOT_EXPECTED) >= 0;
+        return compareTo(LOST_LOCK_IS_NOT_EXPECTED) >= 0 && compareTo(REPORT_IGNORES_COORDINATOR) <= 0;
     }
 }

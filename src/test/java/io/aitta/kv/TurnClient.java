@@ -87,6 +87,13 @@ final class TurnClient {
         send(route());
     }
 
+    /** Sends one transaction. */
+    void run(Command... commands) {
+        isDone = false;
+        add(List.of(commands), false, null);
+        send(route());
+    }
+
     void flush() {
         isDone = false;
         add(List.of(command(Verb.FLUSH)), false, null);

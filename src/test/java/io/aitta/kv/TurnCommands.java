@@ -70,6 +70,7 @@ final class TurnCommands {
             case PUSH -> command("rpush", key, command.element() + PADDING);
             case HOP -> command("hop", key, command.element() + PADDING);
             case READ -> command("lrange", key, 0, -1);
+            case EXISTS -> command("exists", key, key(command.otherKey()));
             case MOVE -> command("lmove", key, key(command.otherKey()), "left", "right");
             case DELETE -> command("del", key);
             case EXPIRE -> command("pexpire", key, 1 + command.element() * 37 % 300);

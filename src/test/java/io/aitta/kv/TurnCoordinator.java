@@ -45,6 +45,12 @@ final class TurnCoordinator {
     private final Set<Map.Entry<Integer, TurnNumber>> sentWriteSets = new HashSet<>();
     private Primary current;
 
+    /** The partitions whose Steps with a write set are lost, so that they keep their locks. */
+    final Set<Integer> missingWriteSets = new HashSet<>();
+
+    /** The Steps to these partitions stay in the network. */
+    final Set<Integer> delayedLocks = new HashSet<>();
+
     TurnCoordinator(TurnWorld world) {
         this.world = world;
         current = new Primary(1, new MemoryState());
@@ -261,6 +267,13 @@ final class TurnCoordinator {
 
         private void sendStep(TurnMessage.SendStep message, Consumer<TurnMessage.Response> respond) {
             var step = message.step();
+            if (delayedLocks.contains(message.partition())) {
+                world.after(MILLI, () -> sendStep(message, respond));
+                return;
+            }
+            if (step.hasWrites() && missingWriteSets.contains(message.partition())) {
+                return;
+            }
             world.trace(
                     () -> "Step " + term + "." + step.getTurn().getCounter() + " to " + message.partition() + " locks "
                             + (step.hasAll()

@@ -20,6 +20,8 @@ final class TurnHistory {
     enum Verb {
         PUSH,
         READ,
+        /** Counts which of the key and the other key exist. */
+        EXISTS,
         /** Moves the first element of the key to the end of the other key. */
         MOVE,
         DELETE,
@@ -169,6 +171,8 @@ final class TurnHistory {
             case PUSH -> state.push(key, command.element);
             case HOP -> state.push(old.size() % keys, command.element);
             case READ -> old;
+            case EXISTS ->
+                (old.isEmpty() ? 0 : 1) + (state.get(command.otherKey).isEmpty() ? 0 : 1);
             case MOVE -> {
                 if (old.isEmpty()) {
                     yield null;

@@ -14,8 +14,10 @@ import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.Turns;
+import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Locks;
@@ -25,6 +27,8 @@ import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StepWanted;
+import io.aitta.proto.record.v1.WatermarkRequest;
+import io.aitta.proto.record.v1.WatermarkResponse;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -49,6 +53,7 @@ final class TurnPartition {
 
     final int id;
     private final TurnWorld world;
+    private final TurnWatermarks watermarks;
     private MemoryState primary = new MemoryState();
     private MemoryState secondary = new MemoryState();
     private final ArrayDeque<Uncommitted> uncommitted = new ArrayDeque<>();
@@ -69,6 +74,7 @@ final class TurnPartition {
     TurnPartition(TurnWorld world, int id, SlotRange slots) {
         this.world = world;
         this.id = id;
+        watermarks = new TurnWatermarks(world);
         skewMillis = world.randomSkewMillis();
         primary.applied.setSlots(SlotRanges.encode(slots));
         secondary.applied.setSlots(SlotRanges.encode(slots));
@@ -227,6 +233,7 @@ final class TurnPartition {
     }
 
     private void apply(Effects effects) {
+        watermarks.beforeApply(effects, versions);
         for (var change : EffectsCodec.forWatchers(effects)) {
             world.trace(() -> "partition " + id + ": " + change.getKind() + " "
                     + change.getKey().toStringUtf8());
@@ -275,6 +282,26 @@ final class TurnPartition {
         // A pending entry may have seen the key before its expiry. The model has no such overlap.
         boolean mayRead = !isDown() && uncommitted.isEmpty();
         return mayRead ? read(key, primary, nowMillis, world.bug == TurnBug.READ_IGNORES_LOCK) : Optional.empty();
+    }
+
+    /**
+     * A share of a read by watermark; empty if it has to wait, as a strong read does.
+     *
+     * @throws WrongPartition if a split has moved a key
+     */
+    Optional<WatermarkResponse> read(WatermarkRequest request) {
+        long nowMillis = Math.max(world.wallMicros(skewMillis) / 1_000, primary.timestampMillis);
+        try {
+            return isDown() || !uncommitted.isEmpty()
+                    ? Optional.empty()
+                    : Optional.of(watermarks.serve(request, primary, nowMillis));
+        } catch (KeyLocked locked) {
+            return Optional.empty();
+        }
+    }
+
+    MemoryState copyOfPrimary() {
+        return TurnRecoveries.copyOf(primary);
     }
 
     /** A session read at the secondary; empty if it has to be tried again. */
@@ -338,6 +365,7 @@ final class TurnPartition {
         }
         uncommitted.clear();
         reload();
+        watermarks.onNewPrimary(primary.revision, TurnBug.WATERMARK_SURVIVES_FAILOVER);
         downUntilNanos = Math.max(downUntilNanos, world.time.nanos() + downNanos);
         world.after(downNanos, this::splitIfDue);
     }
@@ -351,6 +379,7 @@ final class TurnPartition {
         versions.putAll(survivingVersions);
         uncommitted.clear();
         unreplicated.clear();
+        watermarks.onNewPrimary(primary.revision, TurnBug.WATERMARK_SURVIVES_RECOVERY);
         reload();
         world.after(0, this::splitIfDue);
     }
@@ -394,6 +423,7 @@ final class TurnPartition {
         child.skewMillis = skewMillis;
         child.versions.putAll(versions);
         child.reload();
+        child.watermarks.onNewPrimary(primary.revision, TurnBug.WATERMARK_SURVIVES_SPLIT);
         world.partitions.put(child.id, child);
         dueSplit = null;
         replaceLocks(locks.toBuilder());

@@ -1,5 +1,8 @@
 package io.aitta.kv;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import java.util.TreeMap;
@@ -8,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Runs transactions across partitions in {@link TurnWorld}s, and checks that they are strictly serializable. */
+/** Runs transactions and reads across partitions in {@link TurnWorld}s, and checks that they are strictly serializable. */
 @Tag("simulation")
 class TurnSimulationTest {
     private static final int MAX_TO_FIND = 1_500;
@@ -35,7 +38,7 @@ class TurnSimulationTest {
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */
     @ParameterizedTest
-    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @EnumSource(mode = EnumSource.Mode.MATCH_NONE, names = "NONE|WATERMARK_.*")
     @Tag("slow")
     void findsEveryPlantedBug(TurnBug planted) {
         Seeds.find(planted, seedThatFinds(planted), MAX_TO_FIND, seed -> {
@@ -46,6 +49,21 @@ class TurnSimulationTest {
                 world.run();
             }
         });
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.MATCH_ALL, names = "WATERMARK_.*")
+    void aScenarioFindsEachBugOfTheReadsByWatermark(TurnBug planted) {
+        TurnHistory.check(new WatermarkScenario(TurnBug.NONE).run(planted), TurnWorld.KEYS);
+
+        var history = new WatermarkScenario(planted).run(planted);
+        assertThatThrownBy(() -> TurnHistory.check(history, TurnWorld.KEYS)).hasMessageStartingWith("no serial order");
+    }
+
+    @Test
+    void aLockThatStaysHindersOnlyTheReadsOfItsKey() {
+        assertThat(new WatermarkScenario(TurnBug.NONE).readsBesideAbandonedLock())
+                .isTrue();
     }
 
     private static long seedThatFinds(TurnBug planted) {

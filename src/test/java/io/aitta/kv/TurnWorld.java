@@ -51,6 +51,8 @@ final class TurnWorld {
      */
     final boolean isMostlyLocal;
 
+    final TurnReads reads = new TurnReads(this);
+
     boolean hasFaults = true;
     boolean hasRecoveries;
 
@@ -111,6 +113,8 @@ final class TurnWorld {
 
     private void runClients(int requests) {
         clients.forEach(client -> client.start(requests));
+        // The bugs of reads have scenarios of their own, and the search for the other bugs needs no such reads.
+        reads.start(bug == TurnBug.NONE ? 3 * requests : 0);
         injectFaults();
         BooleanSupplier areDone = () -> clients.stream().allMatch(TurnClient::isDone);
         runUntil(areDone, 12_000);

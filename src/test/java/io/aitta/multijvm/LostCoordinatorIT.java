@@ -1,5 +1,7 @@
 package io.aitta.multijvm;
 
+import static io.aitta.api.redis.RedisNodeFixture.expect;
+import static io.aitta.api.redis.RedisNodeFixture.send;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
@@ -58,6 +60,7 @@ class LostCoordinatorIT {
         Await.until("a key that was not locked is written", LIMIT, () -> succeeds(table, "SET", "c", "1"));
 
         pipelineWritesToBothPartitions(others.get(0));
+        others.forEach(node -> readBothPartitions(node, table));
         String recover = "--timeout 30s partition recover t coordinator --unsafe --yes-i-accept-loss";
         assertThat(shell.runLine(recover).status()).as("its node may come back").isNotZero();
         Await.until(
@@ -124,6 +127,16 @@ class LostCoordinatorIT {
                 assertThat(redis.reply()).hasToString("" + (i / 2 + 1));
             }
         }
+    }
+
+    /** These keys were written after the coordinator was lost, and while its locks on other keys may have stayed. */
+    private static void readBothPartitions(ClusterNode node, AittaTable table) {
+        try (var redis = new RespClient(node.redisAddress())) {
+            send(redis, "SELECT " + TABLE, "MGET {a}n {b}n missing", "EXISTS {a}n {b}n", "BRPOP {a}jobs {b}jobs 0.01");
+            expect(redis, "OK", "[5, 5, null]", "2", "null");
+            expect(send(redis, "MULTI", "GET {a}n", "STRLEN {b}n", "EXEC"), "OK", "QUEUED", "QUEUED", "[5, 1]");
+        }
+        Await.until("a gRPC read needs no coordinator", LIMIT, () -> succeeds(table, "MGET", "{a}n", "{b}n"));
     }
 
     private static boolean areUnlocked(AittaTable table) {

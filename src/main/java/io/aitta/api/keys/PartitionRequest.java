@@ -4,15 +4,21 @@ import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
+import io.aitta.api.RoutingTable;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotMap;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.SpanningReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ResponseHeader;
@@ -21,6 +27,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A validated request for one partition, or for the table's coordinator. It holds the payload for the partition, and converts the partition's response
@@ -61,6 +69,69 @@ public sealed interface PartitionRequest<R extends Message> {
             Outcome outcome = outcome(response, onlyOrdered, call);
             var header = target.routing().now().header(target.knownEpoch(), partition, response.index(), outcome);
             return toResponse.apply(header, outcome);
+        }
+    }
+
+    /**
+     * A strong read of several partitions: by watermark, or else at the coordinator.
+     *
+     * @param divide returns null if the read cannot be divided among these partitions
+     * @param operation the read for the coordinator, without a write session
+     */
+    record SpanningRead<R extends Message>(
+            Target target,
+            Function<SlotMap, @Nullable DividedRead> divide,
+            Operation operation,
+            BiFunction<ResponseHeader, Outcome, R> toResponse)
+            implements PartitionRequest<R> {
+        @Override
+        public CompletionStage<R> send(PartitionAccess partitions, Call call) {
+            call.context().setKey(target.partition(), null);
+            call.context().setSlots(target.slots());
+            var divided = divide.apply(target.table().slots());
+            if (divided == null) {
+                return sendToCoordinator(partitions, call);
+            }
+
+            return partitions
+                    .readAcross(target.partition(), List.of(divided), call.deadlineNanos())
+                    .thenCompose(reply -> {
+                        if (reply instanceof SpanningReply.Served served) {
+                            return served.outcomes().isEmpty()
+                                    ? sendToCoordinator(partitions, call)
+                                    : CompletableFuture.completedFuture(response(served));
+                        }
+                        if (!Routing.isMisrouted(reply)) {
+                            throw ApiException.of((Rejection) reply);
+                        }
+                        return target.routing()
+                                .refresh(target.table(), call.deadlineNanos())
+                                .thenCompose(newer -> new SpanningRead<>(
+                                                new Target(
+                                                        target.routing(), newer, target.slots(), target.knownEpoch()),
+                                                divide,
+                                                operation,
+                                                toResponse)
+                                        .send(partitions, call));
+                    });
+        }
+
+        private CompletionStage<R> sendToCoordinator(PartitionAccess partitions, Call call) {
+            var read = target.write(
+                    operation.toBuilder().setIsRepeatable(true).build().toByteArray());
+            return new Write<>(target, read, Acknowledgement.QUORUM, Outcome.getDefaultInstance(), toResponse)
+                    .send(partitions, call);
+        }
+
+        private R response(SpanningReply.Served served) {
+            var outcome = served.outcomes().get(0);
+            if (outcome.hasRejected()) {
+                throw ApiException.rejectedByReplica(outcome.getRejected());
+            }
+            var positions = served.indexes().entrySet().stream()
+                    .map(read -> RoutingTable.position(target.table().id(read.getKey()), read.getValue()))
+                    .toList();
+            return toResponse.apply(target.routing().now().header(positions), outcome);
         }
     }
 

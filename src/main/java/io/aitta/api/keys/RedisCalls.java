@@ -16,6 +16,7 @@ import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
@@ -178,7 +179,7 @@ public record RedisCalls(
                 .thenCompose(response -> requireNonNull(delivered.get()).thenApply(sent -> response));
     }
 
-    /** A read of several partitions is a write without changes at the coordinator, and is therefore always strong. */
+    /** A read of several partitions is always strong. */
     private CompletionStage<ExecuteResponse> read(
             Target target, RedisRequest redis, ReadFreshness freshness, Call call) {
         var get = GetOperation.newBuilder()
@@ -191,11 +192,15 @@ public record RedisCalls(
                         header,
                         found.outcomes().get(0).getPacked(),
                         found.outcomes().get(0).getRedis()),
-                at -> write(
-                        at,
-                        at.write(Operations.encode(
-                                Operation.newBuilder().setRedis(redis).setPacksReply(true), null)),
-                        call),
+                at -> new PartitionRequest.SpanningRead<>(
+                                at,
+                                slots -> DividedRead.of(get, slots),
+                                Operation.newBuilder()
+                                        .setRedis(redis)
+                                        .setPacksReply(true)
+                                        .build(),
+                                (header, outcome) -> response(header, outcome.getPacked(), outcome.getRedis()))
+                        .send(partitions, call),
                 call.deadlineNanos());
     }
 

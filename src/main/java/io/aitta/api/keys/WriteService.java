@@ -9,13 +9,17 @@ import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.Feature;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ResponseHeader;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 
 /** Checks the request of any {@link GrpcWrite}, and sends it to its partition. Thread-safe. */
 public record WriteService(PartitionAccess partitions, Routing routing, RequestValidator validator) {
@@ -32,13 +36,19 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         var slots = KeySlots.of(write.keys(request), List.of());
         var operation = write.operation(request).setTable(validator.settings(table));
         var target = new Target(routing, table, slots, header.getEpoch());
-        return new PartitionRequest.Write<R>(
-                        target,
-                        target.write(
-                                validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)))),
-                        validator.acknowledgement(header),
-                        write.fastOutcome(request),
-                        (responseHeader, outcome) -> (R) write.response(responseHeader, outcome))
+        byte[] encoded = validator.requireFits(Operations.encode(operation, RequestValidator.stamp(header, 0)));
+        var acknowledgement = validator.acknowledgement(header);
+        BiFunction<ResponseHeader, Outcome, R> toResponse =
+                (responseHeader, outcome) -> (R) write.response(responseHeader, outcome);
+
+        if (Operations.onlyReads(operation) && target.partition().isCoordinator()) {
+            var read = operation.clearSession().build();
+            return new PartitionRequest.SpanningRead<>(
+                            target, owners -> DividedRead.ofTransaction(read, owners), read, toResponse)
+                    .send(partitions, call);
+        }
+        return new PartitionRequest.Write<>(
+                        target, target.write(encoded), acknowledgement, write.fastOutcome(request), toResponse)
                 .send(partitions, call);
     }
 

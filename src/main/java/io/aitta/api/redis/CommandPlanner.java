@@ -93,7 +93,7 @@ public final class CommandPlanner {
             return byKey();
         }
         var step = step(slots, whole);
-        if (!isDivisible || !step.isRead()) {
+        if (!isDivisible || !step.isRead() || step.isForCoordinator()) {
             request.requireRequestFits(whole);
         }
         return List.of(step);

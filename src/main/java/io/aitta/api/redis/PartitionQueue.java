@@ -13,7 +13,7 @@ import java.util.List;
  *
  * <p>The queue of a table's coordinator may have the steps of any partitions, and keeps their order too. Its groups
  * usually end where the partition changes. But a long run of writes to changing partitions forms one group, which the
- * lanes send to the coordinator.
+ * lanes send to the coordinator. A run of strong reads forms one group too, which {@link Steps} reads by watermark.
  *
  * <p>Confined to the connection's thread.
  */
@@ -21,6 +21,9 @@ final class PartitionQueue {
     private static final int MAX_WRITES = 512;
     /** Lower than for writes, because all values read by a group are in memory at once. */
     static final int MAX_READS = 32;
+
+    /** For a run of reads of several partitions, each of which limits the bytes of its response. */
+    private static final int MAX_READS_OF_RUN = 256;
 
     /**
      * How many groups a run of writes to several partitions may take before it is sent to the coordinator as one group.
@@ -61,8 +64,21 @@ final class PartitionQueue {
                 }
             }
         }
+        if (spansPartitions && !group.isEmpty() && group.size() < MAX_READS && group.get(0).joinsOtherPartitions) {
+            extendRunOfReads(group);
+        }
         isBusy = !group.isEmpty();
         return group;
+    }
+
+    private void extendRunOfReads(List<Step> group) {
+        while (group.size() < MAX_READS_OF_RUN) {
+            var from = continued.isEmpty() ? waiting : continued;
+            if (from.isEmpty() || !from.peek().joinsOtherPartitions) {
+                return;
+            }
+            group.add(from.poll());
+        }
     }
 
     private static void move(ArrayDeque<Step> from, List<Step> group) {

@@ -12,9 +12,11 @@ import io.aitta.api.redis.Statistics.Total;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ReplyWriter;
+import io.aitta.common.Feature;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -225,6 +227,9 @@ final class Pipeline {
         }
         for (Step step : plan.steps()) {
             step.run = run;
+            step.joinsOtherPartitions = step.isRead()
+                    && client.levelOfKeyReads() == ReadLevel.STRONG
+                    && Feature.WATERMARK_READS.isEnabledAt(step.table.clusterVersion());
             if (step.mayWrite()) {
                 client.beginWrite();
             }

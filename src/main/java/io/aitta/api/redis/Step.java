@@ -11,6 +11,7 @@ import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
@@ -58,12 +59,15 @@ public final class Step {
 
     final RedisRequest request;
 
-    /** The read operation; null if the step is a write. See also {@link #isRead}. */
+    /** The read operation; null if the step is a write. */
     final @Nullable GetOperation read;
 
     /** The command that this step belongs to; set when the command starts. */
     @SuppressWarnings("NullAway.Init")
     PendingCommand run;
+
+    /** Whether this read may be served together with the reads of other partitions; set when the command starts. */
+    boolean joinsOtherPartitions;
 
     /** The step's result; null while the step is pending, or if it has failed with {@link #error} instead. */
     @Nullable
@@ -120,9 +124,12 @@ public final class Step {
         context.setScriptOf(request);
     }
 
-    Write write() {
-        var operation =
-                Operation.newBuilder().setRedis(request).setPacksReply(read != null && read.getMaxReplyBytes() > 0);
+    /** @param isRepeatable whether the caller repeats the step if it {@link #hasLostReply} */
+    Write write(boolean isRepeatable) {
+        var operation = Operation.newBuilder()
+                .setRedis(request)
+                .setIsRepeatable(isRepeatable)
+                .setPacksReply(read != null && read.getMaxReplyBytes() > 0);
         if (slots.equals(SlotRange.ALL) && isForWholeTable()) {
             // A partition that has split meanwhile must reject the step, instead of running it over its own keys only.
             operation.setSlots(SlotRanges.encode(slots));
@@ -144,11 +151,24 @@ public final class Step {
     }
 
     void onReadOutcome(GetOutcome found) {
-        var read = Outcome.newBuilder()
-                .setRedis(found.getRedis())
-                .setHits(found.getHits())
-                .setMisses(found.getMisses());
-        outcome = (found.hasPacked() ? read.setPacked(found.getPacked()) : read).build();
+        outcome = DividedRead.outcomeOf(found);
+    }
+
+    /** This read in parts of one partition each; null if it cannot be divided. */
+    @Nullable
+    DividedRead divided() {
+        return DividedRead.of(requireNonNull(read), table.slots());
+    }
+
+    /** See {@link io.aitta.kv.Verdict.Answered#unlogged}. */
+    boolean hasLostReply() {
+        return outcome != null && outcome.getRejected().getReason() == ErrorReason.NO_PRIMARY;
+    }
+
+    /** Makes a read pending again, so that it is repeated. */
+    void forgetResult() {
+        outcome = null;
+        error = null;
     }
 
     synchronized void onWriteResponse(Response response) {
@@ -205,9 +225,8 @@ public final class Step {
         return outcome == null && error == null;
     }
 
-    /** Whether the step is sent as a read. The coordinator gets reads in the same way as writes. */
     boolean isRead() {
-        return read != null && !isForCoordinator();
+        return read != null;
     }
 
     boolean mayWrite() {

@@ -7,19 +7,26 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Tasks;
 import io.aitta.common.Backoff;
+import io.aitta.kv.DividedRead;
+import io.aitta.kv.WatermarkReader;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.SpanningReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -36,44 +43,99 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
             ErrorReason.OVERLOADED,
             ErrorReason.TOO_STALE);
 
+    /**
+     * A run of reads gets this fraction of the timeout. If a later read waits for a lock or an election, the first read still
+     * has time to run alone.
+     */
+    private static final int RUN_TIMEOUT_DIVISOR = 4;
+
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
     /**
-     * Runs a group of steps for one partition. If the first reads are slow or large, the remaining reads are not run,
+     * Runs a group of steps. If the first reads are slow or large, or a key has just changed, the remaining reads are not run,
      * and stay {@link Step#isPending pending}.
      *
-     * @param group only reads, or only writes. The writes may be for several partitions, and still keep their order
+     * @param group only reads, or only writes. They may be for several partitions, and still keep their order
      */
     CompletableFuture<Void> runFirst(List<Step> group, ReadLevel level, long deadlineNanos) {
-        return group.get(0).isRead() ? read(group, level, deadlineNanos, true, 0) : write(group, deadlineNanos);
+        var first = group.get(0);
+        if (!first.isRead()) {
+            return write(group, deadlineNanos);
+        }
+
+        var leading = leadingOfOnePartition(group);
+        var run = leading.size() < group.size() || first.isForCoordinator() && group.size() > 1
+                ? divide(group)
+                : List.<DividedRead>of();
+        if (run.size() <= (first.isForCoordinator() ? 1 : leading.size())) {
+            return read(leading, level, deadlineNanos, true, 0);
+        }
+
+        long now = System.nanoTime();
+        return partitions
+                .readAcross(first.partition, run, now + (deadlineNanos - now) / RUN_TIMEOUT_DIVISOR)
+                .toCompletableFuture()
+                .thenCompose(reply -> {
+                    if (store(reply, group)) {
+                        return CompletableFuture.completedFuture(null);
+                    }
+                    return first.isForCoordinator() && !(reply instanceof Rejection)
+                            ? readAtCoordinator(leading, deadlineNanos, 0)
+                            : read(leading, level, deadlineNanos, true, 0);
+                });
+    }
+
+    private static List<Step> leadingOfOnePartition(List<Step> steps) {
+        int end = 1;
+        while (end < steps.size() && steps.get(end).partition.equals(steps.get(0).partition)) {
+            end++;
+        }
+        return steps.subList(0, end);
+    }
+
+    /** Divides the first reads, up to one that cannot be divided, or until they have enough keys for a round trip. */
+    private static List<DividedRead> divide(List<Step> reads) {
+        var run = new ArrayList<DividedRead>(reads.size());
+        for (int gets = 0; run.size() < reads.size() && gets < WatermarkReader.MAX_GETS; ) {
+            var divided = reads.get(run.size()).divided();
+            if (divided == null) {
+                break;
+            }
+            run.add(divided);
+            gets += divided.parts().size();
+        }
+        return run;
+    }
+
+    /** Gives the first reads their outcomes, and returns whether there are any. */
+    private static boolean store(SpanningReply reply, List<Step> reads) {
+        var outcomes = reply instanceof SpanningReply.Served served ? served.outcomes() : List.<Outcome>of();
+        for (int i = 0; i < outcomes.size(); i++) {
+            reads.get(i).outcome = outcomes.get(i);
+        }
+        return !outcomes.isEmpty();
     }
 
     /** Runs all these reads, which may be for different partitions. */
     public CompletableFuture<Void> readAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
         return CompletableFuture.allOf(
                 steps.stream().collect(Collectors.groupingBy(step -> step.partition)).values().stream()
-                        .map(group -> run(group, level, deadlineNanos))
+                        .map(group -> readInOrder(group, level, deadlineNanos))
                         .toArray(CompletableFuture[]::new));
-    }
-
-    /** Runs all steps of a group. */
-    private CompletableFuture<Void> run(List<Step> group, ReadLevel level, long deadlineNanos) {
-        return group.get(0).isRead() ? read(group, level, deadlineNanos, false, 0) : write(group, deadlineNanos);
     }
 
     /** Runs reads one partition after the other, so that none shows an older state than the read before it. */
     private CompletableFuture<Void> readInOrder(List<Step> steps, ReadLevel level, long deadlineNanos) {
-        int end = 1;
-        while (end < steps.size() && steps.get(end).partition.equals(steps.get(0).partition)) {
-            end++;
-        }
-        var first = run(steps.subList(0, end), level, deadlineNanos);
+        int end = steps.get(0).isForCoordinator()
+                ? 1
+                : leadingOfOnePartition(steps).size();
+        var first = read(steps.subList(0, end), level, deadlineNanos, false, 0);
         var rest = steps.subList(end, steps.size());
         return rest.isEmpty() ? first : first.thenCompose(done -> readInOrder(rest, level, deadlineNanos));
     }
 
     private CompletableFuture<Void> write(List<Step> group, long deadlineNanos) {
-        var writes = group.stream().map(Step::write).toList();
+        var writes = group.stream().map(step -> step.write(step.isRead())).toList();
         var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
@@ -89,38 +151,94 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         return done;
     }
 
+    /** @param group reads of one partition, or reads across partitions, of which only the first may be served */
     private CompletableFuture<Void> read(
             List<Step> group, ReadLevel level, long deadlineNanos, boolean acceptsPart, int retries) {
+        boolean spans = group.get(0).isForCoordinator();
+        var affected = spans ? group.subList(0, 1) : group;
+        Function<Rejection, CompletableFuture<Void>> onRejection = rejection -> {
+            if (Routing.isMisrouted(rejection)) {
+                return redirect(affected, level, deadlineNanos);
+            }
+            if (!RETRYABLE.contains(rejection.reason()) || !hasTimeToRetry(retries, deadlineNanos)) {
+                throw ApiException.of(rejection);
+            }
+            return pause(retries).thenCompose(over -> read(group, level, deadlineNanos, acceptsPart, retries + 1));
+        };
+        var done = spans
+                ? readAcross(group, deadlineNanos, onRejection)
+                : readPartition(group, level, deadlineNanos, acceptsPart, onRejection);
+        return done.exceptionally(failure -> {
+            affected.forEach(step -> step.error = ApiException.of(failure));
+            return null;
+        });
+    }
+
+    private CompletableFuture<Void> readPartition(
+            List<Step> group,
+            ReadLevel level,
+            long deadlineNanos,
+            boolean acceptsPart,
+            Function<Rejection, CompletableFuture<Void>> onRejection) {
         var partition = group.get(0).partition;
         var gets = Lists.transform(group, step -> requireNonNull(step.read));
         var response = acceptsPart
                 ? partitions.getFirst(partition, gets, level, deadlineNanos)
                 : partitions.get(partition, gets, level, deadlineNanos);
-        return response.toCompletableFuture()
+        return response.toCompletableFuture().thenCompose(reply -> {
+            if (!(reply instanceof GetReply.Found found)) {
+                return onRejection.apply((Rejection) reply);
+            }
+            for (int i = 0; i < found.outcomes().size(); i++) {
+                group.get(i).onReadOutcome(found.outcomes().get(i));
+            }
+            return CompletableFuture.completedFuture(null);
+        });
+    }
+
+    private CompletableFuture<Void> readAcross(
+            List<Step> group, long deadlineNanos, Function<Rejection, CompletableFuture<Void>> onRejection) {
+        var divided = group.get(0).divided();
+        if (divided == null) {
+            return readAtCoordinator(group, deadlineNanos, 0);
+        }
+        return partitions
+                .readAcross(group.get(0).partition, List.of(divided), deadlineNanos)
+                .toCompletableFuture()
                 .thenCompose(reply -> {
-                    if (reply instanceof GetReply.Found found) {
-                        for (int i = 0; i < found.outcomes().size(); i++) {
-                            group.get(i).onReadOutcome(found.outcomes().get(i));
-                        }
-                        return CompletableFuture.completedFuture(null);
+                    if (reply instanceof Rejection rejection) {
+                        return onRejection.apply(rejection);
                     }
-                    if (Routing.isMisrouted(reply)) {
-                        return redirect(group, level, deadlineNanos);
-                    }
-                    var rejection = (Rejection) reply;
-                    var pause = Duration.ofMillis(BACKOFF_MILLIS.delay(retries));
-                    if (!RETRYABLE.contains(rejection.reason())
-                            || deadlineNanos - System.nanoTime() <= pause.toNanos()) {
-                        throw ApiException.of(rejection);
-                    }
-                    var paused = new CompletableFuture<Void>();
-                    tasks.after(pause, () -> paused.complete(null));
-                    return paused.thenCompose(over -> read(group, level, deadlineNanos, acceptsPart, retries + 1));
-                })
-                .exceptionally(failure -> {
-                    group.forEach(step -> step.error = ApiException.of(failure));
-                    return null;
+                    return store(reply, group)
+                            ? CompletableFuture.completedFuture(null)
+                            : readAtCoordinator(group, deadlineNanos, 0);
                 });
+    }
+
+    /**
+     * The coordinator gets reads in the same way as writes, but does not log their replies. A read whose reply was lost is
+     * repeated, and so are the reads behind it, which must not show an older state.
+     */
+    private CompletableFuture<Void> readAtCoordinator(List<Step> group, long deadlineNanos, int retries) {
+        return write(group, deadlineNanos).thenCompose(done -> {
+            var repeated =
+                    group.stream().dropWhile(step -> !step.hasLostReply()).toList();
+            if (repeated.isEmpty() || !hasTimeToRetry(retries, deadlineNanos)) {
+                return CompletableFuture.completedFuture(null);
+            }
+            repeated.forEach(Step::forgetResult);
+            return pause(retries).thenCompose(over -> readAtCoordinator(repeated, deadlineNanos, retries + 1));
+        });
+    }
+
+    private static boolean hasTimeToRetry(int retries, long deadlineNanos) {
+        return deadlineNanos - System.nanoTime() > TimeUnit.MILLISECONDS.toNanos(BACKOFF_MILLIS.delay(retries));
+    }
+
+    private CompletableFuture<Void> pause(int retries) {
+        var paused = new CompletableFuture<Void>();
+        tasks.after(Duration.ofMillis(BACKOFF_MILLIS.delay(retries)), () -> paused.complete(null));
+        return paused;
     }
 
     private CompletableFuture<Void> redirect(List<Step> group, ReadLevel level, long deadlineNanos) {

@@ -12,6 +12,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.ErrorReason;
@@ -307,9 +308,7 @@ public final class TransactionCommands {
         Plan plan() {
             var request = Scripts.deduplicate(operation).build();
             exec.requireRequestFits(request);
-            var steps = table == null
-                    ? List.<Step>of()
-                    : List.of(new Step(table, KeySlots.of(keys, operation.getCommandsList()), request, null));
+            var steps = table == null ? List.<Step>of() : List.of(step(table, request));
             return new Plan.Keyed(steps, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {
@@ -317,6 +316,17 @@ public final class TransactionCommands {
                 }
                 return replies(all.getElementsList());
             });
+        }
+
+        /** A transaction of one partition is a write even if it only reads, because WATCH and TIME need the evaluator. */
+        private Step step(TableRoutes routes, RedisRequest request) {
+            var slots = KeySlots.of(keys, request.getCommandsList());
+            boolean isRead = routes.idOf(slots).isCoordinator() && DataCommands.onlyReads(request);
+            return new Step(
+                    routes,
+                    slots,
+                    request,
+                    isRead ? GetOperation.newBuilder().setRedis(request).build() : null);
         }
 
         /** Builds the reply to EXEC from the replies of the steps, and runs the commands without keys, in order. */

@@ -68,7 +68,7 @@ public final class Waiter implements Plan {
         wait = request.services
                 .node()
                 .partitions()
-                .await(step.write(), request.services.deadline(), response::complete);
+                .await(step.write(false), request.services.deadline(), response::complete);
         request.client.waiter = this;
         run.unsentPop = isPop() && !run.isSilent ? this : null;
         if (blocking.timeoutMillis() > 0) {

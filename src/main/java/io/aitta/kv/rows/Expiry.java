@@ -16,6 +16,15 @@ public final class Expiry {
                 || hasPassed(hash.lastMillis(), nowMillis) && hash.fields(row.getFields()) == hash.expiring();
     }
 
+    /** Whether a key, or a field of its hash, may expire after {@code fromMillis} and no later than {@code toMillis}. */
+    public static boolean mayExpireBetween(StoredValue row, long fromMillis, long toMillis) {
+        if (!hasPassed(dueMillis(row), toMillis) || isExpired(row, fromMillis)) {
+            return false;
+        }
+        return hasPassed(row.getExpiresAtMillis(), toMillis)
+                || HashSummary.of(row.getType(), row.getValue()).lastMillis() > fromMillis;
+    }
+
     public static boolean hasPassed(long millis, long nowMillis) {
         return millis != 0 && millis <= nowMillis;
     }

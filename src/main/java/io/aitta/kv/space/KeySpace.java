@@ -25,6 +25,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -40,8 +41,11 @@ import org.jspecify.annotations.Nullable;
  * <p>Every method may throw {@link MeteredRows.LimitExceeded} or {@link RowReader.Failure}. Not thread-safe.
  */
 public abstract class KeySpace {
-    /** The partition's rows; null in a view of a single key. */
+    /** The partition's rows; null in a view of values. */
     private final @Nullable MeteredRows rows;
+
+    /** The rows of the keys in a view of values; otherwise null. */
+    private final @Nullable Function<ByteString, Optional<StoredValue>> values;
 
     private final Lookups lookups = new Lookups();
     private final long seed;
@@ -60,15 +64,15 @@ public abstract class KeySpace {
     /** @param seed makes the random numbers differ from those of other log entries in the same millisecond */
     protected KeySpace(MeteredRows rows, long seed) {
         this.rows = rows;
+        this.values = null;
         this.seed = seed;
     }
 
-    /** A view of one key whose row has been read already. Reading anything else is a bug. */
-    protected KeySpace(ByteString key, Optional<StoredValue> row) {
+    /** A view of values that have been read already. Reading anything else is a bug. */
+    protected KeySpace(Function<ByteString, Optional<StoredValue>> values) {
         this.rows = null;
+        this.values = values;
         this.seed = 0;
-        cachedKey = key;
-        cachedRow = row;
     }
 
     // ---- reading -----------------------------------------------------------------------------------------------
@@ -117,12 +121,12 @@ public abstract class KeySpace {
         return lookups;
     }
 
-    /** The partition's rows. Must not be called on a view of a single key. */
+    /** The partition's rows. Must not be called on a view of values. */
     public MeteredRows rows() {
-        return requireNonNull(rows, "a view of a single key has no rows");
+        return requireNonNull(rows, "a view of values has no rows");
     }
 
-    /** The slots that the partition owns; all of them in a view of a single key. */
+    /** The slots that the partition owns; all of them in a view of values. */
     public SlotRange slots() {
         return rows == null ? SlotRange.ALL : rows.slots();
     }
@@ -158,6 +162,9 @@ public abstract class KeySpace {
 
     /** The row of a key, expired or not. */
     protected final Optional<StoredValue> row(ByteString key) {
+        if (values != null) {
+            return values.apply(key);
+        }
         if (!key.equals(cachedKey)) {
             cachedRow = Optional.ofNullable(rows().get(RowLayout.value(key))).map(this::parseValue);
             cachedKey = key;
@@ -228,6 +235,9 @@ public abstract class KeySpace {
     }
 
     // ---- writing -----------------------------------------------------------------------------------------------
+
+    /** Whether the current operation has written. */
+    public abstract boolean hasWritten();
 
     /** Replaces whatever the key holds. */
     public void put(ByteString key, ByteString value, long expiresAtMillis) {
@@ -347,7 +357,9 @@ public abstract class KeySpace {
      * read no rows need to call this.
      */
     public void checkTime() {
-        rows().checkTime();
+        if (rows != null) {
+            rows.checkTime();
+        }
     }
 
     /** Whether an operation that may stop at any point, such as the removal of expired keys, should stop now. */

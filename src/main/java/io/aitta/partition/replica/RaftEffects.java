@@ -129,7 +129,9 @@ final class RaftEffects {
         long term = entry.term().value();
 
         if (entry.command() instanceof Command.Data data) {
-            local.store().apply(index, term, proposer.decode(data.batch()));
+            var decoded = proposer.decode(data.batch());
+            local.reads().removals.beforeApply(term, decoded.effects());
+            local.store().apply(index, term, decoded);
             proposer.applied(entry.term());
             local.resources().counters().bytesApplied().add(data.batch().length);
         } else {

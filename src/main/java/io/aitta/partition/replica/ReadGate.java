@@ -3,7 +3,9 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.AppliedRemovals;
 import io.aitta.kv.Queries;
+import io.aitta.kv.WatermarkCheck;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
@@ -15,6 +17,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -66,6 +69,8 @@ public final class ReadGate {
     private static final int MAX_CONCURRENT_COMMANDS =
             Math.max(2, Math.min(16, Runtime.getRuntime().availableProcessors()));
 
+    final AppliedRemovals removals;
+
     private final NodeId self;
     private final PartitionId id;
     private final ReplicaStore store;
@@ -83,6 +88,8 @@ public final class ReadGate {
         this.id = id;
         this.store = store;
         this.locks = new ReadLocks(store);
+        this.removals =
+                new AppliedRemovals(resources.removals(), store.applyState().getRevision());
         this.progress = progress;
         this.resources = resources;
         this.clock = resources.clock();
@@ -368,10 +375,47 @@ public final class ReadGate {
         return now != null && now.membership().contains(self);
     }
 
-    /** A replica's thread runs Redis commands one at a time, so the watch can tell which command does not end. */
     private Reading readApplied(List<GetOperation> gets, ReadLevel level, Permission permission) {
+        if (gets.size() != 1 || !gets.get(0).hasSince()) {
+            return readWatched(gets, level, permission, clock.millis());
+        }
+        var response = WatermarkCheck.serve(gets.get(0).getSince(), strongReads(permission), removals);
+        return new Reading(
+                List.of(GetOutcome.newBuilder().setSince(response).build()),
+                progress.newestIndex(),
+                permission.isLease);
+    }
+
+    private WatermarkCheck.Source strongReads(Permission permission) {
+        long begun = clock.nanos();
+        return new WatermarkCheck.Source() {
+            @Override
+            public ApplyStateRecord applied() {
+                return store.applyState();
+            }
+
+            @Override
+            public long nowMillis() {
+                return locks.timeAfterWriteSets(clock.millis());
+            }
+
+            @Override
+            public List<GetOutcome> get(List<GetOperation> gets, long nowMillis) {
+                return readWatched(gets, ReadLevel.STRONG, permission, nowMillis)
+                        .outcomes();
+            }
+
+            @Override
+            public boolean isSlow() {
+                return clock.nanos() - begun >= TURN_NANOS;
+            }
+        };
+    }
+
+    /** A replica's thread runs Redis commands one at a time, so the watch can tell which command does not end. */
+    private Reading readWatched(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         if (gets.size() != 1 || !gets.get(0).hasRedis()) {
-            return readFromStore(gets, level, permission);
+            return readFromStore(gets, level, permission, nowMillis);
         }
         if (!watch.tryBegin(gets.get(0).getRedis())) {
             var rejected = GetOutcome.newBuilder()
@@ -379,14 +423,14 @@ public final class ReadGate {
             return new Reading(List.of(rejected.build()), progress.newestIndex(), permission.isLease);
         }
         try {
-            return readFromStore(gets, level, permission);
+            return readFromStore(gets, level, permission, nowMillis);
         } finally {
             watch.end();
         }
     }
 
-    private Reading readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission) {
-        var outcomes = locks.get(gets, level, clock.millis(), permission::recheck);
+    private Reading readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
+        var outcomes = locks.get(gets, level, nowMillis, permission::recheck);
         readsServed.add(outcomes.size());
         return new Reading(outcomes, progress.newestIndex(), permission.isLease);
     }

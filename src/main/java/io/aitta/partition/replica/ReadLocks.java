@@ -54,6 +54,7 @@ final class ReadLocks {
      * changed before it had its snapshot. Otherwise it could see a write that has followed a transaction, and yet miss the
      * transaction.
      *
+     * @param nowMillis 0 to see expired keys too
      * @throws KeyLocked if the read must wait for the release of a lock, or go to the primary
      */
     List<GetOutcome> get(List<GetOperation> gets, ReadLevel level, long nowMillis, Runnable onSnapshot) {
@@ -68,8 +69,11 @@ final class ReadLocks {
                 return Collections.nCopies(gets.size(), UNLOCKED);
             }
             boolean[] hasChanged = {false};
-            var outcomes =
-                    store.get(gets, timeAfterWriteSets(nowMillis), isForCoordinator ? LockedKeys.NONE : before, () -> {
+            var outcomes = store.get(
+                    gets,
+                    nowMillis == 0 ? 0 : timeAfterWriteSets(nowMillis),
+                    isForCoordinator ? LockedKeys.NONE : before,
+                    () -> {
                         hasChanged[0] = !store.applyState().getLocks().equals(before.message());
                         onSnapshot.run();
                     });
@@ -83,7 +87,7 @@ final class ReadLocks {
      * A write set raises the log's time to that of the coordinator, whose clock may be ahead. A key that its transaction
      * has found expired must not reappear for a read.
      */
-    private long timeAfterWriteSets(long nowMillis) {
+    long timeAfterWriteSets(long nowMillis) {
         var applied = store.applyState();
         long aheadMillis = applied.getTimestampMillis() - nowMillis;
         boolean isRaised = applied.hasLocks() && aheadMillis > 0 && aheadMillis <= Evaluator.MAX_AHEAD_MILLIS;

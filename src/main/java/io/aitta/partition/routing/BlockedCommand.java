@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +45,15 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
         }
     }
 
+    /** Reads a command's keys in several partitions without the coordinator, so that an idle worker takes no turn. */
+    @FunctionalInterface
+    interface FirstLook {
+        /** Completes by the command's deadline, with true only if an attempt would have found nothing. Never fails. */
+        CompletionStage<Boolean> findsNothing();
+    }
+
     private final TableLanes table;
+    private final FirstLook firstLook;
     private final Write command;
     private final Consumer<WriteReply> observer;
     private final QueuedWait inPartition;
@@ -65,7 +74,9 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     /** The latest registration of each stand-in, by its position. */
     private final Map<Integer, QueuedWait> registrations = new HashMap<>(0);
 
-    BlockedCommand(TableLanes table, Write command, long deadlineNanos, Consumer<WriteReply> observer) {
+    BlockedCommand(
+            TableLanes table, Write command, long deadlineNanos, FirstLook firstLook, Consumer<WriteReply> observer) {
+        this.firstLook = firstLook;
         this.table = table;
         this.command = command;
         this.deadlineNanos = deadlineNanos;
@@ -172,6 +183,13 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     }
 
     // ---- the actions of a command that spans partitions ---------------------------------------------------------
+
+    @Override
+    public void look() {
+        table.later(() -> firstLook
+                .findsNothing()
+                .thenAccept(isEmpty -> change(() -> spanning().onLook(isEmpty))));
+    }
 
     @Override
     public void attempt() {

@@ -3,9 +3,13 @@ package io.aitta.partition.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Exceptions;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotMap;
 import io.aitta.health.Fault;
+import io.aitta.kv.DividedRead;
+import io.aitta.kv.Operations;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
@@ -28,6 +32,7 @@ import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
+import io.aitta.topology.PartitionInfo;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -40,6 +45,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -90,6 +96,7 @@ public final class PartitionRouter implements PartitionAccess {
     private final BulkReads bulkReads;
 
     private final Lanes lanes;
+    private final SpanningReads spanningReads;
     private final Coalescer<PendingRequest.KeyRead> outgoingReads =
             new Coalescer<>(this::nowNanos, group -> sendRead(PendingRequest.KeyRead.merge(group)));
 
@@ -116,10 +123,21 @@ public final class PartitionRouter implements PartitionAccess {
             ReplicaRefs refs,
             BulkReads bulkReads,
             NodeRpcClient calls) {
-        this(self, replicas, placements, refs, bulkReads, calls, bug -> {});
+        this(
+                self,
+                replicas,
+                placements,
+                refs,
+                bulkReads,
+                calls,
+                new WorkMemory(HeapShare.LARGE_READS.bytes()),
+                bug -> {});
     }
 
-    /** @param onLaneBug is told each bug that a lane has survived by being replaced, so that a simulator can fail */
+    /**
+     * @param readMemory the heap that the node's large reads share
+     * @param onLaneBug is told each bug that a lane has survived by being replaced, so that a simulator can fail
+     */
     public PartitionRouter(
             NodeId self,
             LocalReplicas replicas,
@@ -127,6 +145,7 @@ public final class PartitionRouter implements PartitionAccess {
             ReplicaRefs refs,
             BulkReads bulkReads,
             NodeRpcClient calls,
+            WorkMemory readMemory,
             Consumer<RuntimeException> onLaneBug) {
         this.self = self;
         this.replicas = replicas;
@@ -134,6 +153,7 @@ public final class PartitionRouter implements PartitionAccess {
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
+        this.spanningReads = new SpanningReads(this, readMemory);
         this.lanes = new Lanes(
                 self,
                 replicas.clock(),
@@ -217,7 +237,25 @@ public final class PartitionRouter implements PartitionAccess {
 
     @Override
     public Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer) {
-        return lanes.await(command, deadlineNanos, observer);
+        return lanes.await(command, deadlineNanos, () -> findsNothing(command, deadlineNanos), observer);
+    }
+
+    /** See {@link BlockedCommand.FirstLook}. */
+    private CompletionStage<Boolean> findsNothing(Write command, long deadlineNanos) {
+        var slots = new SlotMap(placements.siblingsOf(command.partition()).stream()
+                .collect(Collectors.toMap(partition -> partition.id().partition(), PartitionInfo::slots)));
+        var request = Operations.decode(command.operation()).orElseThrow().getRedis();
+        var look = slots.isComplete() ? DividedRead.ofFirstLook(request, slots) : null;
+        return look == null
+                ? CompletableFuture.completedFuture(false)
+                : readAcross(command.partition(), List.of(look), deadlineNanos)
+                        .thenApply(reply -> reply instanceof SpanningReply.Served served
+                                && !served.outcomes().isEmpty());
+    }
+
+    @Override
+    public CompletionStage<SpanningReply> readAcross(PartitionId table, List<DividedRead> reads, long deadlineNanos) {
+        return spanningReads.read(table, reads, deadlineNanos);
     }
 
     /**

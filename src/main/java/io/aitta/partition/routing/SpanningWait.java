@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 final class SpanningWait {
     /** What a wait does to its surroundings. No method may call back into the wait before it has returned. */
     interface Actions {
+        /** Reads whether an attempt would find nothing, and later calls {@link #onLook}. */
+        void look();
+
         /** Sends the command to the coordinator, and later calls {@link #onAttempt}. */
         void attempt();
 
@@ -49,7 +52,7 @@ final class SpanningWait {
     }
 
     private enum State {
-        /** An attempt is in progress. */
+        /** The first look or an attempt is in progress. */
         ATTEMPTING,
         /** The last attempt has found nothing, and no wake-up has arrived since it began. */
         WAITING,
@@ -101,7 +104,11 @@ final class SpanningWait {
     }
 
     void start() {
-        actions.attempt();
+        if (hasBlocked) {
+            actions.attempt();
+        } else {
+            actions.look();
+        }
     }
 
     boolean hasBlocked() {
@@ -120,6 +127,16 @@ final class SpanningWait {
 
     // ---- events from the partitions and the coordinator ---------------------------------------------------------
 
+    /** A look that has found nothing replaces the first attempt. */
+    void onLook(boolean hasFoundNothing) {
+        Invariant.check(state == State.ATTEMPTING && !hasBlocked, "a blocked command gets the result of a second look");
+        if (hasFoundNothing || isAbandoned) {
+            onNothingTaken(false);
+        } else {
+            actions.attempt();
+        }
+    }
+
     void onAttempt(WriteReply reply) {
         Invariant.check(
                 state == State.ATTEMPTING, "a blocked command gets the result of an attempt that it has not made");
@@ -127,10 +144,14 @@ final class SpanningWait {
                 && done.is(Outcome.KindCase.REDIS)
                 && Blocking.isNil(done.decode().getRedis());
         boolean isOutage = (hasBlocked || isAbandoned) && isOutage(reply);
-        if (!isNil && !isOutage) {
+        if (isNil || isOutage) {
+            onNothingTaken(isOutage);
+        } else {
             end(reply);
-            return;
         }
+    }
+
+    private void onNothingTaken(boolean isOutage) {
         hasBlocked = true;
         if (isCanceled) {
             end(CANCELED);

@@ -74,7 +74,8 @@ public final class RocksStore implements Store {
         return engine;
     }
 
-    WorkMemory workMemory() {
+    @Override
+    public WorkMemory workMemory() {
         return workMemory;
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.common.PartitionId;
+import io.aitta.kv.space.WorkMemory;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -44,6 +45,9 @@ public interface Store extends AutoCloseable {
      * this range, so the caller has to slow them down. Cheap.
      */
     double backlog();
+
+    /** The heap that the node's large reads share. */
+    WorkMemory workMemory();
 
     /** The store's current metrics. Cheap. */
     StoreStatistics statistics();

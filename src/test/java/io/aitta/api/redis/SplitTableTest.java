@@ -79,6 +79,35 @@ class SplitTableTest extends RedisNodeFixture {
     }
 
     @Test
+    void readsOfEveryKindKeepTheirPlacesInAPipeline() {
+        var redis = connectToSplitTable();
+        expect(send(redis, "MSET a 1 b 2", "SADD c x y", "SADD d y"), "OK", "2", "1");
+
+        for (int round = 0; round < 5; round++) {
+            send(redis, "GET a", "GET b", "SCARD c", "MGET b c a", "SINTER c d", "EXISTS a d e", "TTL b", "GET e");
+            expect(redis, "1", "2", "2", "[2, null, 1]", "[y]", "2", "-1", "null");
+        }
+        expect(send(redis, "MULTI", "MGET a b", "SMEMBERS d", "EXEC"), "OK", "QUEUED", "QUEUED", "[[1, 2], [y]]");
+        send(redis, "WATCH a", "INCR a", "MULTI", "MGET a b", "EXEC");
+        expect(redis, "OK", "2", "OK", "QUEUED", "null");
+    }
+
+    @Test
+    void aReadOfKeysThatAreWrittenConstantlyCompletesWithOneState() {
+        var redis = connectToSplitTable();
+        var writer = connect();
+        var load = CompletableFuture.runAsync(
+                () -> IntStream.range(0, 20).forEach(round -> writer.call("MSET", "a", "" + round, "b", "" + round)),
+                task -> new Thread(task, "split-table-load").start());
+
+        for (int round = 0; round < 200 && !load.isDone(); round++) {
+            var values = (List<?>) redis.call("MGET", "a", "b");
+            assertThat(values.get(0)).isEqualTo(values.get(1));
+        }
+        load.join();
+    }
+
+    @Test
     void aTransactionPublishesItsMessagesBeforeItsReply() {
         var redis = connectToSplitTable();
         var subscriber = connect();

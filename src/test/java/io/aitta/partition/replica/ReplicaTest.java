@@ -15,6 +15,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.health.FakeHealth;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.space.WorkMemory;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.remote.RequestTransport;
@@ -808,6 +809,11 @@ class ReplicaTest {
 
     /** A store that holds one replica. */
     private record OneReplica(ReplicaStore replica) implements Store {
+        @Override
+        public WorkMemory workMemory() {
+            return new WorkMemory(0);
+        }
+
         @Override
         public Optional<ReplicaStore> find(PartitionId partition) {
             return Optional.of(replica);

@@ -117,7 +117,11 @@ class LaneInvariantsTest {
     @Test
     void theFreshLaneCancelsABlockedCommandButOnlyOnce() throws InvalidProtocolBufferException {
         var blocked = new CompletableFuture<WriteReply>();
-        lanes.await(Write.toKeys(FIRST, 0, Commands.write("blpop", "k", 0)), deadline(), blocked::complete);
+        lanes.await(
+                Write.toKeys(FIRST, 0, Commands.write("blpop", "k", 0)),
+                deadline(),
+                LaneNode.NO_LOOK,
+                blocked::complete);
         var registration = sent.remove();
         var waiting =
                 Outcome.newBuilder().setWaiting(Waiting.newBuilder().setEpoch(1).setSince(1));

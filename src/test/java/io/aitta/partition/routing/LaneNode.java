@@ -38,11 +38,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /** A node of a {@link LaneWorld}: its clients, its real lanes, its view of the topology, and its unreliable network. */
 final class LaneNode implements Placements {
+    /** Leaves every blocking command to its first attempt. */
+    static final BlockedCommand.FirstLook NO_LOOK = () -> CompletableFuture.completedFuture(false);
+
     private static final List<ErrorReason> REJECTIONS = List.of(
             ErrorReason.NO_PRIMARY, ErrorReason.NO_QUORUM, ErrorReason.OVERLOADED, ErrorReason.DEADLINE_EXCEEDED);
 
@@ -173,7 +177,8 @@ final class LaneNode implements Placements {
         var call = new Call(name, true, world.time.nanos(), deadline());
         var item = world.ledger.add(call, Kind.WAIT, world.pick(LaneLedger.TAGS));
         world.trace(item::toString);
-        var wait = lanes.await(writeOf(item), call.deadlineNanos, reply -> world.ledger.responded(item, 1, reply));
+        var wait = lanes.await(
+                writeOf(item), call.deadlineNanos, NO_LOOK, reply -> world.ledger.responded(item, 1, reply));
         Runnable cancel = () -> {
             if (!item.isCanceled) {
                 world.trace(() -> "cancel " + item);

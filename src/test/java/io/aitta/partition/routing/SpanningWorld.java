@@ -312,6 +312,16 @@ final class SpanningWorld {
         }
 
         @Override
+        public void look() {
+            after(random.nextInt(5), () -> {
+                boolean hasFailed = random.nextInt(4) == 0;
+                boolean isEmpty = keys.stream()
+                        .allMatch(key -> partitions.get(key).store.list(key).isEmpty());
+                atNode(random.nextInt(5), () -> wait.onLook(isEmpty && !hasFailed));
+            });
+        }
+
+        @Override
         public void attempt() {
             assertThat(isAttempting).as("an attempt is in progress already").isFalse();
             isAttempting = true;

@@ -6,6 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.types.Value;
@@ -22,6 +23,7 @@ import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -183,7 +185,7 @@ public interface PartitionAccess {
 
     /** The response to a request of any kind that has had no effect, with the reason. */
     record Rejection(ErrorReason reason, String message)
-            implements WriteReply, GetReply, ScanReply, ChangesReply, CountReply, SearchReply {
+            implements WriteReply, GetReply, SpanningReply, ScanReply, ChangesReply, CountReply, SearchReply {
         /**
          * The rejection when too few nodes can be reached.
          *
@@ -399,6 +401,26 @@ public interface PartitionAccess {
     default CompletionStage<GetReply> getFirst(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
         return get(partition, gets, level, deadlineNanos);
+    }
+
+    sealed interface SpanningReply {
+        /** The first read must go to its partition, or to the table's coordinator. */
+        SpanningReply DECLINED = new Served(List.of(), Map.of());
+
+        /**
+         * @param outcomes those of the first reads
+         * @param indexes for each partition, a log index that covers what was read there
+         */
+        record Served(List<Outcome> outcomes, Map<Integer, Long> indexes) implements SpanningReply {}
+    }
+
+    /**
+     * Serves strong reads of any partitions as of one instant: see {@link io.aitta.kv.WatermarkReader}.
+     *
+     * @param table any partition of the table
+     */
+    default CompletionStage<SpanningReply> readAcross(PartitionId table, List<DividedRead> reads, long deadlineNanos) {
+        return CompletableFuture.completedFuture(SpanningReply.DECLINED);
     }
 
     /** As {@link #get}, for plain values only. */

@@ -87,7 +87,7 @@ public final class NodeResources {
         return logCache;
     }
 
-    /** The keys that the primaries have removed lately, for Redis's WATCH. */
+    /** The keys that the primaries have removed lately, for Redis's WATCH and for reads by watermark. */
     public RemovalHistory removals() {
         return removals;
     }

@@ -1,6 +1,5 @@
 package io.aitta.internals;
 
-import org.apache.pekko.actor.ActorSystemImpl;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.remote.RARP;
 import org.apache.pekko.remote.RARP$;
@@ -14,6 +13,7 @@ public final class SilentShutdown {
     public static void begin(ActorSystem<?> system) {
         var remoting = (RARP) RARP$.MODULE$.get(system.classicSystem());
         ((ArteryTransport) remoting.provider().transport()).killSwitch().abort(ArteryTransport.ShutdownSignal$.MODULE$);
-        ((ActorSystemImpl) system.classicSystem()).finalTerminate();
+        // Any other termination waits for Artery's hook, which may never respond once its streams have been aborted.
+        remoting.provider().rootGuardian().stop();
     }
 }

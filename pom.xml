@@ -27,6 +27,8 @@
       Only a JVM on Linux knows the option for huge pages.
     -->
     <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</aitta.test.jvm>
+    <!-- The JVMs for *Test classes, many of which wait more than they compute. -->
+    <aitta.forks>3</aitta.forks>
     <!-- The JUnit tags of the fast tier; the profiles 'slow' and 'packaging' have the rest. -->
     <aitta.slow>false</aitta.slow>
     <aitta.tests>!(slow | packaging)</aitta.tests>
@@ -405,8 +407,7 @@
           <includes><include>**/*Test.java</include></includes>
           <groups>${aitta.tests}</groups>
           <excludedGroups>${aitta.excluded}</excludedGroups>
-          <!-- Many of them wait more than they compute. -->
-          <forkCount>3</forkCount>
+          <forkCount>${aitta.forks}</forkCount>
           <systemPropertyVariables>
             <aitta.slow>${aitta.slow}</aitta.slow>
             <aitta.timing>${aitta.timing}</aitta.timing>
@@ -627,24 +628,15 @@
             <artifactId>maven-failsafe-plugin</artifactId>
             <executions>
               <execution>
-                <!-- Clusters in the tests' JVMs, three classes at a time: some compute while the others wait for a timeout. -->
+                <!-- Clusters in one warm JVM, one class at a time: on two slow cores, clusters starve each other. -->
                 <id>default</id>
-                <configuration>
-                  <forkCount>3</forkCount>
-                  <excludedGroups>alone | forked | ${aitta.excluded}</excludedGroups>
-                </configuration>
+                <configuration><excludedGroups>forked | ${aitta.excluded}</excludedGroups></configuration>
               </execution>
               <execution>
-                <!-- Nodes in JVMs of their own, one class at a time: on two slow cores, two such clusters starve each other. -->
+                <!-- Nodes in JVMs of their own. The goal 'verify' above reports their failures too. -->
                 <id>forked</id>
                 <goals><goal>integration-test</goal></goals>
                 <configuration><groups>forked</groups></configuration>
-              </execution>
-              <execution>
-                <!-- Tests that take all CPU time, or in which no node may pause. The goal 'verify' above reports their failures too. -->
-                <id>alone</id>
-                <goals><goal>integration-test</goal></goals>
-                <configuration><groups>alone</groups></configuration>
               </execution>
             </executions>
           </plugin>

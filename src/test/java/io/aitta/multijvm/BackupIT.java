@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(360)
 class BackupIT {
     private static final String TABLE = "orders";
-    private static final int FILLED = 20_000;
+    private static final int FILLED = Tier.amount(5_000, 20_000);
     private static final int WRITERS = 4;
     private static final int READ_AT_ONCE = 500;
     private static final Duration LIFE = Duration.ofHours(1);
@@ -193,6 +193,8 @@ class BackupIT {
             } catch (AittaException notAcknowledged) {
                 // An unacknowledged write may be lost, so it is not recorded.
             }
+            // At full speed, the writers would starve the backup and the other tests.
+            Await.pass(Duration.ofMillis(50));
         }
     }
 

@@ -23,7 +23,7 @@ final class ClusterNode extends TestNode {
     private static final HttpClient HTTP = HttpClient.newHttpClient();
 
     final String id;
-    final String address;
+
     private final Path logFile;
     private Optional<Path> patch = Optional.empty();
     private Optional<Path> previousJar = Optional.empty();
@@ -31,7 +31,7 @@ final class ClusterNode extends TestNode {
     ClusterNode(String id, String address, Path dataDir, Path logFile) {
         super(id, address, dataDir, logFile);
         this.id = id;
-        this.address = address;
+
         this.logFile = logFile;
     }
 
@@ -41,7 +41,7 @@ final class ClusterNode extends TestNode {
      */
     void begin(Optional<List<String>> jvmOptions, List<String> seeds, List<String> settings) {
         var all = new HashMap<String, String>();
-        all.put("pekko.remote.artery.advanced.tcp.outbound-client-hostname", address);
+        all.put("pekko.remote.artery.advanced.tcp.outbound-client-hostname", host());
         settings.stream().map(setting -> setting.split("=", 2)).forEach(parts -> all.put(parts[0], parts[1]));
         var jvm = runsAnotherRelease()
                 ? jvmOptions.or(() -> Cluster.Plan.forked(1).jvm())
@@ -110,7 +110,7 @@ final class ClusterNode extends TestNode {
 
     /** HOST:PORT of its HTTP port. */
     String httpHostPort() {
-        return address + ":" + ports().http();
+        return host() + ":" + ports().http();
     }
 
     /** Bytes of all live objects on its heap. This runs a garbage collection first. */

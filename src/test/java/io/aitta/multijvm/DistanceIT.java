@@ -13,14 +13,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Three nodes with default timeouts, 80 ms apart, with jitter and the stalls of lost packets. */
 @Timeout(300)
-@Tag("alone")
 class DistanceIT {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
     private static final int INCREMENTS = 500;

@@ -118,7 +118,7 @@ class ExamplesIT {
         var bulk = List.of(
                 "node",
                 "src/test/resources/job-queues/bullmq-bulk.cjs",
-                cluster.node(1).address + ":" + cluster.node(1).ports().redis(),
+                cluster.node(1).host() + ":" + cluster.node(1).ports().redis(),
                 System.getProperty("aitta.bullmq.jobs", "1000"));
         try (var program = Program.of(dir, bulk, environment)) {
             Await.until(program::output, Duration.ofMinutes(10), () -> !program.isAlive());
@@ -140,7 +140,7 @@ class ExamplesIT {
                 language,
                 Path.of("src", "test", "resources", "job-queues", file).toString()));
         Stream.of(cluster.node(1), cluster.node(2))
-                .forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+                .forEach(node -> command.add(node.host() + ":" + node.ports().redis()));
         return Program.of(dir, command, environment);
     }
 
@@ -179,7 +179,7 @@ class ExamplesIT {
         var command =
                 new ArrayList<>(List.of("node", clients.resolve("libraries.js").toString()));
         cluster.nodes()
-                .forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+                .forEach(node -> command.add(node.host() + ":" + node.ports().redis()));
 
         assertPrinted(run(command.toArray(String[]::new)), List.of("redlock", "rate-limiter-flexible", "bee-queue"));
     }
@@ -191,7 +191,7 @@ class ExamplesIT {
         var cluster = stage.cluster(Cluster.Plan.forked(3)).start();
         var primary = cluster.primaryOfTable("default");
         var survivor = cluster.allBut(primary).get(0);
-        String url = "redis://" + survivor.address + ":" + survivor.ports().redis();
+        String url = "redis://" + survivor.host() + ":" + survivor.ports().redis();
         try (var om = Program.of(dir, List.of("node", libraries + "/redis-om.js", url), Map.of());
                 var graph = Program.of(dir, List.of("node", libraries + "/langgraph.js", url), Map.of())) {
             var programs = List.of(om, graph);

@@ -37,7 +37,7 @@ final class Firewall implements AutoCloseable {
     }
 
     void blockPort(ClusterNode node, int port) {
-        nft(flush() + rule("ip daddr " + node.address + " tcp dport " + port));
+        nft(flush() + rule("ip daddr " + node.host() + " tcp dport " + port));
     }
 
     /** What a wrong MTU does. */
@@ -59,7 +59,7 @@ final class Firewall implements AutoCloseable {
     }
 
     private static String addresses(List<ClusterNode> nodes) {
-        return nodes.stream().map(node -> node.address).collect(Collectors.joining(", ", "{ ", " }"));
+        return nodes.stream().map(node -> node.host()).collect(Collectors.joining(", ", "{ ", " }"));
     }
 
     private String flush() {

@@ -67,7 +67,7 @@ final class LossyServers implements AutoCloseable {
     /** Creates a proxy for all connections that are opened from now on. */
     static LossyServers before(Cluster cluster, Random random) {
         try {
-            var addresses = cluster.nodes().stream().map(node -> node.address).collect(Collectors.toSet());
+            var addresses = cluster.nodes().stream().map(node -> node.host()).collect(Collectors.toSet());
             return new LossyServers(addresses, new Random(random.nextLong()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);

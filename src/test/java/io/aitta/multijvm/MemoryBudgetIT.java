@@ -337,7 +337,7 @@ class MemoryBudgetIT {
     }
 
     private InetSocketAddress grpcAddress() {
-        return new InetSocketAddress(node.address, node.endpoint().port());
+        return new InetSocketAddress(node.host(), node.endpoint().port());
     }
 
     /** Whether an attacker is throttled, rejected or evicted depends on how fast its results arrive. */

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Overload makes a cluster slow, never unstable. */
 @Timeout(600)
-@Tag("alone")
 @Tag("timing")
 class OverloadIT {
     /** The full trial: {@code mvn verify -Pslow -Dit.test=OverloadIT -Daitta.overload.seconds=300}. */

@@ -127,7 +127,7 @@ class RedisAllNodesIT {
     private RespClient connect(int number) {
         var node = cluster.node(number);
         var client =
-                new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
+                new RespClient(new InetSocketAddress(node.host(), node.ports().redis()));
         opened.add(client);
         Await.until(
                 node.id + " knows the table", () -> client.call("SELECT", table).equals("OK"));

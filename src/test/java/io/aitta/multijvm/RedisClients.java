@@ -67,7 +67,7 @@ final class RedisClients {
 
     static Commands jedis(ClusterNode node, String table) {
         return of(redis.clients.jedis.RedisClient.builder()
-                .hostAndPort(node.address, node.ports().redis())
+                .hostAndPort(node.host(), node.ports().redis())
                 .clientConfig(jedisConfig(table))
                 .build());
     }
@@ -75,7 +75,7 @@ final class RedisClients {
     static Commands jedisCluster(List<ClusterNode> nodes, String table) {
         return of(redis.clients.jedis.RedisClusterClient.builder()
                 .nodes(nodes.stream()
-                        .map(node -> new HostAndPort(node.address, node.ports().redis()))
+                        .map(node -> new HostAndPort(node.host(), node.ports().redis()))
                         .collect(Collectors.toSet()))
                 .clientConfig(jedisConfig(table))
                 .topologyRefreshPeriod(TOPOLOGY_REFRESH)
@@ -89,7 +89,7 @@ final class RedisClients {
         return of(redis.clients.jedis.RedisSentinelClient.builder()
                 .masterName(table)
                 .sentinels(nodes.stream()
-                        .map(node -> new HostAndPort(node.address, node.ports().sentinel()))
+                        .map(node -> new HostAndPort(node.host(), node.ports().sentinel()))
                         .collect(Collectors.toSet()))
                 .clientConfig(jedisConfig(table))
                 .build());
@@ -168,7 +168,7 @@ final class RedisClients {
     }
 
     private static RedisURI uri(ClusterNode node, String table) {
-        return RedisURI.Builder.redis(node.address, node.ports().redis())
+        return RedisURI.Builder.redis(node.host(), node.ports().redis())
                 .withAuthentication(user(table), PASSWORD.toCharArray())
                 .withTimeout(TIMEOUT)
                 .build();
@@ -230,7 +230,7 @@ final class RedisClients {
         var process = new ProcessBuilder(
                         "node",
                         program.toString(),
-                        node.address,
+                        node.host(),
                         "" + node.ports().redis(),
                         user(table),
                         PASSWORD)

@@ -78,7 +78,7 @@ class RedisHistoryIT {
 
     private static RespClient connect(ClusterNode node, String table) {
         var client =
-                new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
+                new RespClient(new InetSocketAddress(node.host(), node.ports().redis()));
         Await.until(
                 node.id + " knows the table", () -> client.call("SELECT", table).equals("OK"));
         return client;

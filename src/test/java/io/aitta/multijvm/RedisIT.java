@@ -206,7 +206,7 @@ class RedisIT {
             var master = redis.call("SENTINEL", "get-master-addr-by-name", table);
             return cluster.nodes().stream()
                     .filter(node ->
-                            List.of(node.address, "" + node.ports().redis()).equals(master))
+                            List.of(node.host(), "" + node.ports().redis()).equals(master))
                     .findAny()
                     .orElseThrow(() -> new AssertionError("no node has the address " + master));
         }

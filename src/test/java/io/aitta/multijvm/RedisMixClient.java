@@ -101,7 +101,7 @@ final class RedisMixClient implements Load.Client {
             node = requested != null ? nodes.indexOf(requested) : (node + 1) % nodes.size();
             var next = nodes.get(node);
             try {
-                redis = new Jedis(new HostAndPort(next.address, next.ports().redis()), config);
+                redis = new Jedis(new HostAndPort(next.host(), next.ports().redis()), config);
             } catch (JedisConnectionException | JedisDataException notThere) {
                 return false;
             }

@@ -148,7 +148,7 @@ class RedisWaitingIT {
 
     private RespClient connect(ClusterNode node) {
         var client =
-                new RespClient(new InetSocketAddress(node.address, node.ports().redis()));
+                new RespClient(new InetSocketAddress(node.host(), node.ports().redis()));
         opened.add(client);
         Await.until(
                 node.id + " knows the table", () -> client.call("SELECT", TABLE).equals("OK"));

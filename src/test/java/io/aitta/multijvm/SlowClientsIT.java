@@ -183,7 +183,7 @@ class SlowClientsIT {
         try {
             for (int i = 0; i < HALF_OPEN; i++) {
                 var socket = new Socket(
-                        InetAddress.getByName(cluster.node(1).address),
+                        InetAddress.getByName(cluster.node(1).host()),
                         cluster.node(1).endpoint().port());
                 sockets.add(socket);
                 var out = socket.getOutputStream();
@@ -227,7 +227,7 @@ class SlowClientsIT {
             for (int i = 0; i < HALF_OPEN; i++) {
                 var node = cluster.node(1 + i % 3);
                 var socket = new Socket(
-                        InetAddress.getByName(node.address), node.ports().cluster());
+                        InetAddress.getByName(node.host()), node.ports().cluster());
                 sockets.add(socket);
                 var out = socket.getOutputStream();
                 switch (i % 5) {

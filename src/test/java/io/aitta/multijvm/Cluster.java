@@ -294,11 +294,12 @@ final class Cluster implements AutoCloseable {
         left.add(node);
     }
 
-    /** Returns when all nodes are ready. */
+    /** Returns when all nodes are ready, and the topology names a primary for each partition, which may be a little later. */
     Cluster start() {
         nodes.forEach(this::begin);
-
         awaitReady(nodes);
+        Await.until("each partition has a primary", READY_LIMIT, () -> topology().getPartitionsList().stream()
+                .allMatch(partition -> primaryOf(partition).isPresent()));
         return this;
     }
 

@@ -28,6 +28,8 @@ class DistanceIT {
 
     @Test
     void pipelinedWritesKeepTheirOrderAndNothingFlaps() {
+        // Collecting the clusters of earlier tests would otherwise pause all nodes for a second, at any time.
+        System.gc();
         var cluster = stage.cluster(Cluster.Plan.of(3).withCuttableLinks())
                 .withRoundTrip(Duration.ofMillis(80))
                 .start();

@@ -1,17 +1,27 @@
 package io.aitta.api;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.common.WriteRun;
+import io.aitta.kv.DataCommands;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
+import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.UsedKeys;
 import io.aitta.metrics.RequestMetrics;
+import io.aitta.metrics.RoutingSample;
 import io.aitta.metrics.SlowLog;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.UsedKeysRecord;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
@@ -48,6 +58,21 @@ public final class RequestContext {
     private @Nullable SlotRange slots;
     /** The SHA-1 of the request's first script; null if it has none. */
     private @Nullable String script;
+
+    /** The Redis commands of an atomic request; null for other requests. */
+    private @Nullable RedisRequest commands;
+
+    /** See {@code Outcome.undeclared}; null if there are no such keys. */
+    private @Nullable UsedKeysRecord undeclared;
+
+    /** See {@link RoutingSample#run}. */
+    private @Nullable WriteRun run;
+
+    /** Whether the coordinator has responded. A read of several partitions usually does not get there. */
+    private boolean hasCrossed;
+
+    /** Whether the reply is nil, as that of a blocking command that has timed out. */
+    private boolean hasFoundNothing;
 
     /** The encoded operation of a write to one partition; null for other requests. */
     private byte @Nullable [] write;
@@ -104,7 +129,8 @@ public final class RequestContext {
         slots = ofKeys;
     }
 
-    public void setScriptOf(RedisRequest redis) {
+    public void setCommands(RedisRequest redis) {
+        commands = redis;
         for (int i = 0; script == null && i < redis.getCommandsCount(); i++) {
             script = redis.getCommands(i).hasScript()
                     ? redis.getCommands(i).getScript().getSha()
@@ -118,11 +144,65 @@ public final class RequestContext {
      */
     public void setResponder(PartitionId responder) {
         partition = responder;
+        hasCrossed = responder.isCoordinator();
     }
 
-    @Nullable
-    SlotRange slots() {
-        return slots;
+    boolean hasCrossed() {
+        return hasCrossed;
+    }
+
+    /** Stores what only the outcome tells about the route, such as the keys that scripts have used without declaring them. */
+    public void setOutcome(Outcome outcome) {
+        hasFoundNothing = outcome.hasCanceled() || outcome.hasRedis() && Blocking.isNil(outcome.getRedis());
+        if (outcome.hasUndeclared() && slots != null) {
+            undeclared = outcome.getUndeclared();
+            slots = slots.span(SlotRanges.decode(undeclared.getSlots()));
+        }
+    }
+
+    public void setRun(WriteRun sentWith) {
+        run = sentWith;
+    }
+
+    /** A cheap test, which is false only if no split would send the request to the coordinator. */
+    boolean mayCross() {
+        return hasCrossed || run != null || slots != null && slots.firstBucket() != slots.lastBucket();
+    }
+
+    /** The operation, and the SHA-1 of its script if it has one. */
+    String nameWithScript() {
+        return script == null ? operation().name() : operation().name() + " " + script;
+    }
+
+    /** Whether this completed request is served without the coordinator even if its keys are in several partitions. */
+    public boolean isReadByWatermark() {
+        if (commands != null) {
+            return DividedRead.isAlwaysDivisible(commands) || hasFoundNothing && DividedRead.canFindNothing(commands);
+        }
+        return write == null
+                || Operations.decode(write)
+                        .filter(DividedRead::isAlwaysDivisible)
+                        .isPresent();
+    }
+
+    RoutingSample routingSample() {
+        var ofKeys = requireNonNullElse(slots, SlotRange.of(0));
+        if (!hasCrossed && ofKeys.firstBucket() != ofKeys.lastBucket() && isReadByWatermark()) {
+            return new RoutingSample(nameWithScript(), SlotRange.of(ofKeys.first()), null, "");
+        }
+        var keys = new UsedKeys();
+        if (commands != null) {
+            commands.getCommandsList().forEach(one -> DataCommands.keysOf(one).forEach(keys::add));
+        } else if (write != null) {
+            Operations.decode(write)
+                    .ifPresent(decoded -> Operations.keysOf(decoded).forEach(keys::add));
+        }
+        if (undeclared != null) {
+            keys.add(undeclared);
+        }
+        // More partitions never take a request off the coordinator. Only the pipeline order can.
+        var routedBy = hasCrossed && run == null ? SlotRange.ALL : ofKeys;
+        return new RoutingSample(nameWithScript(), routedBy, run, keys.suggestedTag());
     }
 
     @Nullable

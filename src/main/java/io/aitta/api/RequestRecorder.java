@@ -73,6 +73,12 @@ public final class RequestRecorder {
         context.operation().streamEnded(Outcome.OK);
     }
 
+    /** Counts a command that has blocked. Its duration is not measured, because it depends on other clients. */
+    public void blockedDone(RequestContext context) {
+        streamDone(context);
+        countKeys(context);
+    }
+
     public void streamFailed(RequestContext context, ApiException error) {
         Outcome outcome = outcome(error);
         metrics.responded(error.reason().name());
@@ -101,11 +107,14 @@ public final class RequestRecorder {
         if (partition == null) {
             return;
         }
-        var operation = context.operation();
-        crossPartition.request(
-                partition.table(), operation.name(), context.script(), context.slots(), partition.isCoordinator());
-        if (partition.isCoordinator()) {
-            operation.crossedPartitions(partition.table());
+
+        crossPartition.request(partition, context.script() != null);
+        if (context.hasCrossed()) {
+            crossPartition.crossed(partition, context.nameWithScript());
+            context.operation().crossedPartitions(partition.table());
+        }
+        if (context.mayCross()) {
+            crossPartition.mayCross(partition, context::routingSample);
         }
     }
 

@@ -219,6 +219,18 @@ public final class DividedRead {
                 (found, nowMillis) -> found.stream().anyMatch(GetOutcome::hasValue) ? null : NIL);
     }
 
+    /** Whether a request needs no coordinator as long as it finds nothing: XREAD, or a command with a {@linkplain #ofFirstLook first look}. */
+    public static boolean canFindNothing(RedisRequest request) {
+        if (!isEnabled(request.getTable()) || request.getTransaction()) {
+            return false;
+        }
+        var command = request.getCommands(0);
+        return DataCommands.definitionOf(command).name().equals("xread")
+                || DataCommands.blocking(command)
+                        .filter(blocking -> blocking.type() != ValueType.VALUE_TYPE_STREAM)
+                        .isPresent();
+    }
+
     /** An XREAD, which has an outcome only if none of its streams has a new entry. */
     private static DividedRead ofIdleStreams(RedisRequest request, SlotMap slots) {
         var keys = DataCommands.keysOf(request.getCommands(0));
@@ -246,6 +258,11 @@ public final class DividedRead {
     }
 
     // ---- gRPC ---------------------------------------------------------------------------------------------------
+
+    /** Like {@link #isAlwaysDivisible(RedisRequest)}, for a gRPC write. */
+    public static boolean isAlwaysDivisible(Operation operation) {
+        return isEnabled(operation.getTable()) && Operations.onlyReads(operation);
+    }
 
     /** @param operation a gRPC transaction with keys that {@linkplain Operations#onlyReads only reads} */
     public static @Nullable DividedRead ofTransaction(Operation operation, SlotMap slots) {

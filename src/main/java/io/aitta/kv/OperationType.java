@@ -110,6 +110,7 @@ record OperationType(
 
     private static void redis(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
         keys.lookups().clear();
+        keys.undeclared().clear();
         boolean packs = operation.getPacksReply()
                 && Feature.PACKED_OUTCOMES.isEnabledAt(
                         Operations.table(operation).getClusterVersion());
@@ -117,6 +118,7 @@ record OperationType(
         outcome.setRedis(DataCommands.run(operation.getRedis(), keys, packer))
                 .setHits(keys.lookups().hits())
                 .setMisses(keys.lookups().misses());
+        keys.undeclared().toRecord().ifPresent(outcome::setUndeclared);
         if (packer != null) {
             packer.packedBefore(outcome.getRedis()).ifPresent(outcome::setPacked);
         }

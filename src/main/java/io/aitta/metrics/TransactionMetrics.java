@@ -1,5 +1,6 @@
 package io.aitta.metrics;
 
+import io.aitta.common.PartitionId;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.DistributionSummary;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -40,19 +41,19 @@ public final class TransactionMetrics {
         return byTable;
     }
 
-    public void turnCommitted(String table, int operationsInIt, int roundTripsOfIt, long nanos) {
+    public void turnCommitted(PartitionId coordinator, int operationsInIt, int roundTripsOfIt, long nanos) {
         turns.record(nanos, TimeUnit.NANOSECONDS);
         operations.record(operationsInIt);
         roundTrips.increment(roundTripsOfIt);
-        byTable.turnCommitted(table, nanos);
+        byTable.turnCommitted(coordinator, nanos);
     }
 
     public void tableLocked() {
         tableLocks.increment();
     }
 
-    public void lockWaited(String table) {
+    public void lockWaited(PartitionId partition) {
         lockWaits.increment();
-        byTable.lockWaited(table);
+        byTable.lockWaited(partition);
     }
 }

@@ -215,7 +215,7 @@ public final class UpgradeTrial {
 
     /** The previous release has written this table. From now on, reading all its keys takes the coordinator. */
     private void splitDefaultTable() {
-        aitta(current, "table", "split", "default", "--partitions", "4", "--wait");
+        aitta(current, "table", "split", "default", "--partitions", "4", "--wait", "--yes");
         awaitHealthy();
         load.awaitProgress();
         verifyCluster(tenants);

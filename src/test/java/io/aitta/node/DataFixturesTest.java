@@ -323,7 +323,7 @@ class DataFixturesTest {
             run(dir, node, "table create ordered --single-partition --ordered-index");
             run(dir, node, "table create split");
             send(node, FIRST_WRITES);
-            run(dir, node, "table split split --partitions 4 --wait");
+            run(dir, node, "table split split --partitions 4 --wait --yes");
             send(node, FIRST_WRITES_3);
             // The reads run as a user of the cluster, and begin with a stored script.
             reads.add("AUTH reader "

@@ -2,6 +2,7 @@ package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.RoutingTable;
 import io.aitta.api.TableNames;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
@@ -96,7 +97,10 @@ record TableService(
     private CompletionStage<SplitEstimate> estimate(
             io.aitta.topology.Topology now, String table, SplitTableResponse plan, Call call) {
         var query = NodeQuery.newBuilder();
-        var planned = query.getCrossPartitionBuilder().setTable(table);
+        var planned = query.getCrossPartitionBuilder()
+                .setTable(table)
+                .setOrdersPipelines(
+                        new RoutingTable(messages.current()).table(table).ordersPipelinesAcrossPartitions());
         plan.getPartitionsList().forEach(partition -> planned.addFirstSlots(partition.getFirstSlot()));
         var nodes = now.nodes().stream()
                 .filter(node -> !node.lost())
@@ -104,6 +108,7 @@ record TableService(
                 .toList();
         return live.ofNodes(nodes, query.build(), List.of(), call.deadlineNanos())
                 .thenApply(reports -> SplitAdvice.of(
+                        table,
                         CrossPartitionReports.combined(table, reports.nodes().values()),
                         now.partitionsOf(table).stream()
                                 .flatMap(partition -> reports.usage().of(partition).stream())

@@ -67,6 +67,7 @@ public sealed interface PartitionRequest<R extends Message> {
             call.context().setStages(response);
             call.context().setResponder(partition);
             Outcome outcome = outcome(response, onlyOrdered, call);
+            call.context().setOutcome(outcome);
             var header = target.routing().now().header(target.knownEpoch(), partition, response.index(), outcome);
             return toResponse.apply(header, outcome);
         }

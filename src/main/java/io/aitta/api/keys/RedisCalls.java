@@ -158,7 +158,7 @@ public record RedisCalls(
         var target = new Target(routing, table, slots, header.getEpoch());
         call.context().setKey(target.partition(), null);
         call.context().setSlots(slots);
-        call.context().setScriptOf(redis);
+        call.context().setCommands(redis);
         return command.isRead()
                 ? read(target, redis, freshness, call)
                 : write(target, target.write(operation).withScriptsOf(redis), call);

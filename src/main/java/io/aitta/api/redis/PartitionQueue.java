@@ -2,9 +2,11 @@ package io.aitta.api.redis;
 
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
+import io.aitta.common.WriteRun;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Queues one connection's steps for one partition, in command order. Steps are sent one group at a time, and a group
@@ -24,12 +26,6 @@ final class PartitionQueue {
 
     /** For a run of reads of several partitions, each of which limits the bytes of its response. */
     private static final int MAX_READS_OF_RUN = 256;
-
-    /**
-     * How many groups a run of writes to several partitions may take before it is sent to the coordinator as one group.
-     * A turn of the coordinator takes about as long as three writes.
-     */
-    private static final int MAX_GROUPS_OF_RUN = 3;
 
     /** Follow-up steps of commands whose first steps have completed. */
     private final ArrayDeque<Step> continued = new ArrayDeque<>();
@@ -68,6 +64,9 @@ final class PartitionQueue {
             extendRunOfReads(group);
         }
         isBusy = !group.isEmpty();
+        if (isBusy) {
+            describeRun(group);
+        }
         return group;
     }
 
@@ -79,6 +78,20 @@ final class PartitionQueue {
             }
             group.add(from.poll());
         }
+    }
+
+    /** Lets the estimate of a split repeat {@link #isLongRunOfWrites} for other partitions. */
+    private void describeRun(List<Step> group) {
+        var first = group.get(0);
+        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS && !first.isRead() && !first.table.isRedisCluster()) {
+            WriteRun.of(runFrom(group).map(step -> step.slots).iterator())
+                    .ifPresent(run -> group.forEach(step -> step.run.context().setRun(run)));
+        }
+    }
+
+    /** The writes of a group, and those that wait directly behind it. */
+    private Stream<Step> runFrom(List<Step> group) {
+        return Stream.concat(group.stream(), waiting.stream()).limit(MAX_WRITES).takeWhile(PartitionQueue::mayJoinRun);
     }
 
     private static void move(ArrayDeque<Step> from, List<Step> group) {
@@ -99,20 +112,10 @@ final class PartitionQueue {
 
     /** Whether a group and the writes that follow it change the partition so often that the coordinator is faster. */
     private boolean isLongRunOfWrites(List<Step> group) {
-        if (waiting.isEmpty() || !spansPartitions) {
-            return false;
-        }
-        int groups = 1;
-        int size = group.size();
-        var previous = group.get(0).partition;
-        for (Step step : waiting) {
-            if (groups > MAX_GROUPS_OF_RUN || ++size > MAX_WRITES || !mayJoinRun(step)) {
-                break;
-            }
-            groups += step.partition.equals(previous) ? 0 : 1;
-            previous = step.partition;
-        }
-        return groups > MAX_GROUPS_OF_RUN && group.stream().allMatch(PartitionQueue::mayJoinRun);
+        return spansPartitions
+                && !waiting.isEmpty()
+                && WriteRun.needsCoordinator(
+                        runFrom(group).map(step -> step.partition).iterator());
     }
 
     private static boolean hasCapacity(List<Step> group, Step next) {

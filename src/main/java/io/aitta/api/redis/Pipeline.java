@@ -328,6 +328,9 @@ final class Pipeline {
 
             long heapBytes = step.outcomeHeapBytes();
             services.statistics().addLookups(step.outcome);
+            if (step.outcome != null) {
+                step.run.context().setOutcome(step.outcome);
+            }
             step.run.outcomeBytes += bytes;
             hold(step.run, heapBytes);
             window.readsCompleted(step.mayWrite() ? 0 : 1, heapBytes);
@@ -367,7 +370,7 @@ final class Pipeline {
     private void respond(PendingCommand run, Reply reply) {
         responded(run, reply);
         if (run.hasBlocked) {
-            dispatch.recorder.streamDone(run.context());
+            dispatch.recorder.blockedDone(run.context());
         } else {
             dispatch.recorder.done(run.context());
         }

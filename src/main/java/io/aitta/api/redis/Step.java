@@ -55,7 +55,7 @@ public final class Step {
     /** The partition that owns the {@link #slots}, or else the table's coordinator. */
     final PartitionId partition;
     /** See {@link io.aitta.api.KeySlots#of}. */
-    private final SlotRange slots;
+    final SlotRange slots;
 
     final RedisRequest request;
 
@@ -121,7 +121,7 @@ public final class Step {
     void describeIn(RequestContext context) {
         context.setKey(partition, null);
         context.setSlots(slots);
-        context.setScriptOf(request);
+        context.setCommands(request);
     }
 
     /** @param isRepeatable whether the caller repeats the step if it {@link #hasLostReply} */
@@ -183,6 +183,7 @@ public final class Step {
         run.context().setStages(reply);
         if (reply instanceof WriteReply.Done done) {
             outcome = done.decode();
+
         } else if (reply instanceof Rejection rejection) {
             error = ApiException.of(rejection);
         } else if (reply instanceof WriteReply.Unknown unknown) {

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.RequestContext;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.collections.BlockingPops;
@@ -83,6 +84,7 @@ public final class Waiter implements Plan {
             request.client.waiter = null;
             run.hasBlocked = isWaiting();
             step.onWriteReply(reply);
+            describeRoute(step, run.context());
             // Charge the outcome now instead of in the connection's next turn, because one write may wake thousands of
             // readers.
             request.client.collected.resize(step.outcomeHeapBytes());
@@ -109,6 +111,18 @@ public final class Waiter implements Plan {
     /** Whether the command has blocked, because its first attempt has found nothing. */
     boolean isWaiting() {
         return wait.hasBegun();
+    }
+
+    private static void describeRoute(Step step, RequestContext context) {
+        if (step.outcome != null) {
+            // XREAD with $ has begun with other steps.
+            context.setSlots(step.slots);
+            context.setCommands(step.request);
+            context.setOutcome(step.outcome);
+            if (!step.isForCoordinator() || !context.isReadByWatermark()) {
+                context.setResponder(step.partition);
+            }
+        }
     }
 
     private boolean interrupt(Reply reply) {

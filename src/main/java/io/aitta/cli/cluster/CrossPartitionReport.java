@@ -49,18 +49,32 @@ final class CrossPartitionReport {
         if (traffic.getRequests() > 0) {
             text.append(crossing(traffic) + " of the last " + traffic.getRequests()
                             + " requests would cross partitions\n")
-                    .append(traffic.getCausesCount() == 0 ? "" : causes(traffic) + "\n");
+                    .append(
+                            traffic.getCausesCount() == 0
+                                    ? ""
+                                    : causeTable(traffic)
+                                                    .column(
+                                                            "SUGGESTED HASH TAG",
+                                                            cause -> cause.getHashTag()
+                                                                            .isEmpty()
+                                                                    ? ""
+                                                                    : "{" + cause.getHashTag() + "}")
+                                                    .of(traffic.getCausesList())
+                                            + "\n");
         }
         estimate.getExplanationList().forEach(sentence -> text.append(sentence).append('\n'));
         return text.append('\n').toString();
     }
 
     private static String causes(CrossPartitionTraffic traffic) {
+        return causeTable(traffic).of(traffic.getCausesList());
+    }
+
+    private static TextTable<CrossPartitionCause> causeTable(CrossPartitionTraffic traffic) {
         return new TextTable<CrossPartitionCause>()
                 .column("COMMAND AND SCRIPT", CrossPartitionCause::getName)
                 .column("REQUESTS", CrossPartitionCause::getRequests)
-                .column("SHARE", cause -> percent(cause.getRequests(), traffic.getRequests()))
-                .of(traffic.getCausesList());
+                .column("SHARE", cause -> percent(cause.getRequests(), traffic.getRequests()));
     }
 
     private static String crossing(CrossPartitionTraffic traffic) {

@@ -10,6 +10,7 @@ import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.PlannedPartition;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.SplitTableResponse;
+import io.aitta.proto.v1.SplitVerdict;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -24,7 +25,7 @@ import picocli.CommandLine.Option;
                     + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Partitions are "
                     + "never merged.",
             "Transactions keep working on any keys, but are slower if their keys are in several partitions. So try "
-                    + "--dry-run first, under the usual load."
+                    + "--dry-run first, under the usual load. A split that it advises against needs a confirmation. A split table can have no search index."
         },
         footer = {
             "  aitta table split default --partitions 8 --dry-run",
@@ -47,6 +48,9 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
                     "Only print the slot ranges that would result, which recent requests would cross partitions, and whether the split would help.")
     private boolean dryRun;
 
+    @Option(names = "--yes", description = "Do not ask, even if the split would probably lower the throughput.")
+    private boolean yes;
+
     @Mixin
     private WaitMixin waiting;
 
@@ -65,6 +69,9 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
             request.setPartitions(partitions);
         }
+        if (!dryRun && !cancel && !yes) {
+            confirmIfHarmful(request.build());
+        }
         var plan = admin().splitTable(request.build());
         if (dryRun) {
             String estimate = plan.hasEstimate() ? CrossPartitionReport.estimate(plan.getEstimate()) : "";
@@ -76,6 +83,22 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
             result = "has " + Polling.await(waiting.within(), () -> poll(plan.getEpoch())) + " partitions";
         }
         return printResult("table " + table + " " + result + ", epoch " + plan.getEpoch(), plan);
+    }
+
+    private void confirmIfHarmful(SplitTableRequest split) {
+        var estimate =
+                admin().splitTable(split.toBuilder().setDryRun(true).build()).getEstimate();
+        if (estimate.getVerdict() != SplitVerdict.SPLIT_VERDICT_HURTS) {
+            return;
+        }
+        var now = describeTable(table).getTable();
+        // Repeating the command, for example to wait for the splits, decides nothing new.
+        if (split.getPartitions() > Math.max(now.getPartitions(), now.getPartitionsWanted())) {
+            io().err().print(CrossPartitionReport.estimate(estimate).stripLeading());
+            warn("after the split, table " + table
+                    + " can have no search index, and only a restore returns it to one partition");
+            confirm("The split would probably make the table slower.", table, "--yes");
+        }
     }
 
     private static String ranges(SplitTableResponse plan) {

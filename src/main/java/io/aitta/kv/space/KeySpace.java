@@ -48,6 +48,10 @@ public abstract class KeySpace {
     private final @Nullable Function<ByteString, Optional<StoredValue>> values;
 
     private final Lookups lookups = new Lookups();
+
+    /** Null until {@link #undeclared} is called. */
+    private @Nullable UsedKeys undeclared;
+
     private final long seed;
 
     /** Null until {@link #random} is called. */
@@ -115,6 +119,14 @@ public abstract class KeySpace {
             }
             return true;
         });
+    }
+
+    /** The keys that the operation's scripts have used outside the slots of their declared keys. */
+    public UsedKeys undeclared() {
+        if (undeclared == null) {
+            undeclared = new UsedKeys();
+        }
+        return undeclared;
     }
 
     public Lookups lookups() {

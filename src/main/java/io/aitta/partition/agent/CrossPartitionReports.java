@@ -24,7 +24,9 @@ public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology
             if (query.getTable().isEmpty()
                     ? topology.coordinatorOf(name).isPresent()
                     : query.getTable().equals(name)) {
-                var traffic = meter.estimated(name, query.getFirstSlotsList());
+                var traffic = query.getFirstSlotsCount() == 0
+                        ? meter.measured(table.partition(0))
+                        : meter.estimated(table.partition(0), query.getFirstSlotsList(), query.getOrdersPipelines());
                 if (!traffic.equals(CrossPartitionTraffic.getDefaultInstance())) {
                     report.putTables(name, traffic);
                 }
@@ -36,12 +38,13 @@ public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology
     /** Adds what the split policy needs to know: how many requests would cross partitions if a partition were halved. */
     void addTo(UsageReport.Builder usage) {
         for (TableInfo table : topology.tables()) {
-            long requests = table.isSharded() ? meter.measured(table.name()).getRequests() : 0;
+            long requests =
+                    table.isSharded() ? meter.measured(table.partition(0)).getRequests() : 0;
             if (requests == 0) {
                 continue;
             }
             usage.putTableRequests(table.name(), requests);
-            Map<SlotRange, Double> spans = meter.spans(table.name());
+            Map<SlotRange, Double> spans = meter.spans(table.partition(0));
             for (PartitionInfo partition : topology.partitionsOf(table.name())) {
                 long straddling = spans.isEmpty() ? 0 : straddling(partition.slots(), spans);
                 if (straddling > 0 && usage.getStraddlingRequestsCount() < UsageMeter.MAX_PRIMARIES) {

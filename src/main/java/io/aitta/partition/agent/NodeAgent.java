@@ -196,9 +196,11 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
-        node.metrics()
-                .crossPartition()
-                .tick(now, table -> node.topology().get().table(table).isPresent());
+        node.metrics().crossPartition().tick(now, first -> node.topology()
+                .get()
+                .table(first.table())
+                .filter(table -> table.partition(0).equals(first))
+                .isPresent());
         if (load.isKnown()) {
             history.sample(now, () -> NodeSample.newBuilder()
                     .setTraffic(traffic.total())

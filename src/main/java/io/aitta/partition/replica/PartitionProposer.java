@@ -162,7 +162,7 @@ class PartitionProposer implements Proposer {
     }
 
     private void noteLockWait(Replica.Write write) {
-        local.transactions.lockWaited(local.id().table());
+        local.transactions.lockWaited(local.id());
         var stamp = write.stamp();
         if (stamp != null) {
             lanesAtLock.put(stamp.getClientId(), write.replyTo());

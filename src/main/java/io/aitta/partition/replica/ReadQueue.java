@@ -256,7 +256,7 @@ final class ReadQueue {
         }
         atLock.add(read);
         local.readsWaitAtLock = true;
-        local.transactions.lockWaited(local.id().table());
+        local.transactions.lockWaited(local.id());
         return true;
     }
 

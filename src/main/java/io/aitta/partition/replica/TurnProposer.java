@@ -140,7 +140,7 @@ final class TurnProposer implements Proposer {
     }
 
     private void onCommitted(TurnSummary turn) {
-        local.transactions.turnCommitted(local.id().table(), turn.operations(), turn.roundTrips(), turn.nanos());
+        local.transactions.turnCommitted(local.id(), turn.operations(), turn.roundTrips(), turn.nanos());
         if (turn.hasLockedTable()) {
             local.transactions.tableLocked();
         }

@@ -28,9 +28,11 @@ public final class SplitAdvice {
      * @param unreported the nodes whose requests are missing from {@code traffic}
      */
     public static SplitEstimate of(
-            CrossPartitionTraffic traffic, List<PartitionUsage> partitions, List<String> unreported) {
+            String table, CrossPartitionTraffic traffic, List<PartitionUsage> partitions, List<String> unreported) {
         var estimate = SplitEstimate.newBuilder().setTraffic(traffic);
-        if (!unreported.isEmpty()) {
+        double share = (double) traffic.getCrossing() / Math.max(1, traffic.getRequests());
+        // A node that is down must not silence the warning that the other nodes' requests justify.
+        if (!unreported.isEmpty() && share <= BREAK_EVEN_SHARE) {
             return unknown(
                     estimate,
                     "The requests through " + String.join(", ", unreported)
@@ -42,13 +44,35 @@ public final class SplitAdvice {
                     "The table has had too few requests in the last minutes to tell whether a split would help."
                             + " Repeat the dry run under the application's usual load.");
         }
-        judge(estimate, (double) traffic.getCrossing() / traffic.getRequests(), partitions);
-        if (traffic.getScripts() > 0) {
-            estimate.addExplanation(percent((double) traffic.getScripts() / traffic.getRequests())
-                    + " of the requests run scripts. The estimate sees only their declared keys: a script that uses"
-                    + " other keys too may cross partitions although it is not counted.");
+        judge(estimate, share, partitions);
+        if (share > MAX_HARMLESS_SHARE) {
+            addRemedies(estimate, table, traffic);
         }
         return estimate.build();
+    }
+
+    private static void addRemedies(SplitEstimate.Builder estimate, String table, CrossPartitionTraffic traffic) {
+        long byKeys = traffic.getCrossing() - traffic.getPipelined();
+        if (traffic.getPipelined() > 0) {
+            estimate.addExplanation(
+                    "Pipelined writes go to the coordinator to keep their order. If clients await a reply before they"
+                            + " send a command that depends on it, run 'aitta table alter " + table
+                            + " --pipeline-order partition'. Then "
+                            + percent((double) byKeys / traffic.getRequests())
+                            + " of the requests would cross partitions.");
+        }
+        if (byKeys > 0) {
+            String tag = traffic.getCausesList().stream()
+                    .filter(cause -> !cause.getHashTag().isEmpty())
+                    .findFirst()
+                    .map(cause -> "hash tag, such as {" + cause.getHashTag() + "} in place of the prefix "
+                            + cause.getHashTag())
+                    .orElse("{tag}");
+            estimate.addExplanation("Give the keys that are used together a common " + tag
+                    + ", or move them to a table that stays in one"
+                    + " partition. All keys with one tag share a partition."
+                    + (traffic.getScripts() > 0 ? " A script must declare at least one of its keys." : ""));
+        }
     }
 
     private static void judge(SplitEstimate.Builder estimate, double share, List<PartitionUsage> partitions) {
@@ -56,8 +80,7 @@ public final class SplitAdvice {
         if (share > BREAK_EVEN_SHARE) {
             estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HURTS)
                     .addExplanation("The split would probably lower the throughput, because one coordinator runs all"
-                            + " requests that cross partitions. Give their keys a common {tag}, or move them to a table"
-                            + " that stays in one partition. Otherwise split only if the data needs more disks.");
+                            + " requests that cross partitions. As it is, split only if the data needs more disks.");
         } else if (share > MAX_HARMLESS_SHARE) {
             estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE)
                     .addExplanation("The split would spread the data, but add little throughput, because one"

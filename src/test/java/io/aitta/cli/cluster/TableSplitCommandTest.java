@@ -4,8 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
+import io.aitta.api.Eventually;
+import io.aitta.api.redis.RespClient;
+import io.aitta.api.redis.SplitRedis;
 import io.aitta.cli.Shell;
+import io.aitta.proto.v1.CrossPartitionCause;
+import io.aitta.proto.v1.CrossPartitionTraffic;
+import io.aitta.proto.v1.GetSlowLogRequest;
+import io.aitta.proto.v1.SplitTableRequest;
 import java.time.Duration;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class TableSplitCommandTest extends SingleNodeFixture {
@@ -46,7 +56,7 @@ class TableSplitCommandTest extends SingleNodeFixture {
     /** The keys a and b are in different halves of the slots. */
     @Test
     void theDryRunPredictsWhatOperatorsSeeAfterTheSplit() {
-        // A node counts requests by table name, and keeps those of a dropped table for up to a second.
+
         shell.runLine("table create predicted --manual-splits");
         assertThat(shell.runLine("table split predicted --partitions 2 --dry-run")
                         .out())
@@ -61,7 +71,16 @@ class TableSplitCommandTest extends SingleNodeFixture {
         Await.until(() -> "all requests are counted", LIMIT, () -> dryRun().contains("of the last 105 requests"));
         assertThat(dryRun()).contains("33.3 % of the last 105 requests would cross", "lower the throughput");
 
-        shell.runLine("table split predicted --partitions 2 --wait --within 60s");
+        var unconfirmed = shell.runLine("table split predicted --partitions 2");
+        assertThat(unconfirmed.status()).isEqualTo(2);
+        assertThat(unconfirmed.err()).contains("lower the throughput", "no search index", "--yes");
+        assertThat(shell.runLine("table describe predicted").out())
+                .contains("0-16383")
+                .doesNotContain("being split");
+        shell.runLine("table split predicted --partitions 2 --yes");
+        assertThat(shell.runLine("table split predicted --partitions 2 --wait --within 60s")
+                        .status())
+                .isZero();
         String script = "return redis.call('incr', 'b')";
         assertThat(table.execute("EVAL", script, "1", "a").await().getInteger()).isEqualTo(3);
         assertThat(crossSlotTransaction().status()).isZero();
@@ -72,6 +91,104 @@ class TableSplitCommandTest extends SingleNodeFixture {
                 .containsPattern("execute [0-9a-f]{40} +1 ")
                 .contains("transaction");
         assertThat(shell.runLine("-t predicted info").out()).containsPattern("predicted +1.9 % +[1-9]");
+    }
+
+    @Test
+    void theDryRunCountsPipelinesAndItsAdviceTakesThemOffTheCoordinator() {
+        shell.runLine("table create predicted --manual-splits");
+        try (var redis = SplitRedis.connect(aitta, "predicted")) {
+            pipeline(redis, "SET a 1\r\nSET b 2\r\n", 50);
+            String advice = "table alter predicted --pipeline-order partition";
+            assertThat(dryRun()).contains("redis_set (pipelined)", "lower the throughput", advice, "Then 0.0 %");
+
+            assertThat(shell.runLine(advice).status()).isZero();
+            assertThat(shell.runLine("table describe predicted").out()).contains("only within a partition");
+            assertThat(shell.runLine("table split predicted --partitions 2 --wait --within 60s")
+                            .status())
+                    .isZero();
+            pipeline(redis, "INCR a\r\nINCR b\r\n", 50);
+            assertThat(redis.call("GET", "b")).isEqualTo("52");
+            assertThat(redis.call("INFO", "cluster")).asString().contains("cluster_enabled:0");
+            assertThat(crossed()).isEmpty();
+
+            shell.runLine("table alter predicted --pipeline-order table");
+            pipeline(redis, "INCR a\r\nINCR b\r\n", 50);
+            assertThat(crossed()).containsOnlyKeys("redis_incr");
+        }
+    }
+
+    @Test
+    void theDryRunSeesUndeclaredKeysAndSuggestsTheirHashTag() {
+        shell.runLine("table create predicted --manual-splits");
+        String script = "for i = 1, 9 do redis.call('incr', ARGV[1] .. i) end";
+        try (var redis = SplitRedis.connect(aitta, "predicted")) {
+            for (int i = 0; i < 50; i++) {
+                redis.call("EVAL", script, "1", "bull:mail:id", "bull:mail:");
+                redis.call("EVAL", script, "1", "{bull:mail}:id", "{bull:mail}:");
+            }
+        }
+
+        assertThat(dryRun()).contains("50.0 % of the last 100 requests", "such as {bull:mail} in place");
+    }
+
+    @Test
+    void theDryRunAgreesWithTheRouterAboutReadsAndBlockedClients() {
+        shell.runLine("table create predicted --manual-splits");
+        var request = SplitTableRequest.newBuilder()
+                .setName("predicted")
+                .setPartitions(2)
+                .setDryRun(true)
+                .build();
+        readAndBlock();
+        var predicted =
+                byName(aitta.client().admin().splitTable(request).getEstimate().getTraffic());
+        assertThat(predicted).isEqualTo(Map.of("redis_sinter", 1L, "redis_blpop", 1L));
+
+        shell.runLine("table split predicted --partitions 2 --wait --within 60s");
+        readAndBlock();
+        assertThat(crossed()).isEqualTo(predicted);
+    }
+
+    private void readAndBlock() {
+        assertThat(shell.run("-t", "predicted", "txn", "--then", "get a", "--then", "get b")
+                        .status())
+                .isZero();
+        try (var redis = SplitRedis.connect(aitta, "predicted");
+                var worker = SplitRedis.connect(aitta, "predicted")) {
+            pipeline(redis, "GET a\r\nGET b\r\n", 5);
+            Stream.of(
+                            "MGET a b",
+                            "EXISTS a b",
+                            "MULTI",
+                            "GET a",
+                            "GET b",
+                            "EXEC",
+                            "XREAD STREAMS a b 0 0",
+                            "BRPOP a b 0.01",
+                            "SINTER a b")
+                    .forEach(command -> redis.call(command.split(" ")));
+            worker.write("BLPOP a b 0\r\n");
+            Eventually.holds(
+                    () -> assertThat(redis.call("INFO", "clients")).asString().contains("blocked_clients:1"));
+            redis.call("RPUSH", "b", "job");
+            assertThat(worker.reply()).hasToString("[b, job]");
+        }
+    }
+
+    private static void pipeline(RespClient redis, String commands, int times) {
+        redis.write(commands.repeat(times));
+        commands.repeat(times).lines().forEach(command -> redis.reply());
+    }
+
+    /** The numbers of requests that the coordinator has run, by name. */
+    private Map<String, Long> crossed() {
+        var response = aitta.client().admin().getSlowLog(GetSlowLogRequest.getDefaultInstance());
+        return byName(response.getCrossPartitionOrDefault("predicted", CrossPartitionTraffic.getDefaultInstance()));
+    }
+
+    private static Map<String, Long> byName(CrossPartitionTraffic traffic) {
+        return traffic.getCausesList().stream()
+                .collect(Collectors.toMap(CrossPartitionCause::getName, CrossPartitionCause::getRequests));
     }
 
     private String dryRun() {

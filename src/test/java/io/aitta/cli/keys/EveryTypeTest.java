@@ -45,7 +45,7 @@ class EveryTypeTest extends SingleNodeFixture {
     void backupsRestoreEveryTypeAcrossASplit() {
         var atFirst = source.content();
         run("backup create " + directory + " --table source");
-        run("table split source --partitions 2 --wait");
+        run("table split source --partitions 2 --wait --yes");
         assertThat(source.content()).isEqualTo(atFirst);
         Stream.of(
                         "LTRIM large-list 500 -300",
@@ -101,7 +101,7 @@ class EveryTypeTest extends SingleNodeFixture {
         source.run("HSET h a 1 b 2 c 3");
         source.run("HPEXPIREAT h 9000000000001 FIELDS 2 a b");
         run("backup create " + directory + " --table source");
-        run("table split source --partitions 2 --wait");
+        run("table split source --partitions 2 --wait --yes");
         source.run("HPERSIST h FIELDS 1 a");
         source.run("HPEXPIREAT h 9000000000002 FIELDS 1 c");
         run("backup create " + directory + " --table source");

@@ -24,7 +24,7 @@ class SplitAdviceTest {
     @ParameterizedTest
     @CsvSource({"99, 0, UNKNOWN", "1000, 100, HELPS", "1000, 101, HELPS_LITTLE", "1000, 251, HURTS"})
     void theVerdictFollowsTheShareOfRequestsThatCross(long requests, long crossing, String verdict) {
-        assertThat(SplitAdvice.of(traffic(requests, crossing), List.of(), List.of())
+        assertThat(SplitAdvice.of("t", traffic(requests, crossing), List.of(), List.of())
                         .getVerdict())
                 .hasToString("SPLIT_VERDICT_" + verdict);
     }
@@ -33,14 +33,22 @@ class SplitAdviceTest {
     void aSplitHelpsLittleAgainstAHotSlot() {
         var hot = Optional.of(new PartitionUsage.HotSlot(7, ByteString.EMPTY, 80));
         var usage = new PartitionUsage(new PartitionId("t", 1, 0), SlotRange.ALL, 0, 0, 0.9, hot);
-        assertThat(SplitAdvice.of(traffic(1_000, 0), List.of(usage), List.of()).getVerdict())
+        assertThat(SplitAdvice.of("t", traffic(1_000, 0), List.of(usage), List.of())
+                        .getVerdict())
                 .isEqualTo(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE);
     }
 
     @Test
     void thereIsNoVerdictWithoutTheRequestsOfEveryNode() {
-        var estimate = SplitAdvice.of(traffic(1_000, 0), List.of(), List.of("n2"));
+        var estimate = SplitAdvice.of("t", traffic(1_000, 0), List.of(), List.of("n2"));
         assertThat(estimate.getVerdict()).isEqualTo(SplitVerdict.SPLIT_VERDICT_UNKNOWN);
         assertThat(estimate.getExplanation(0)).contains("n2");
+    }
+
+    @Test
+    void aMissingNodeDoesNotSilenceAWarning() {
+        assertThat(SplitAdvice.of("t", traffic(1_000, 900), List.of(), List.of("n2"))
+                        .getVerdict())
+                .isEqualTo(SplitVerdict.SPLIT_VERDICT_HURTS);
     }
 }

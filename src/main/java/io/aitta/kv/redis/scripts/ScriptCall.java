@@ -2,6 +2,8 @@ package io.aitta.kv.redis.scripts;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Invocation;
@@ -10,7 +12,9 @@ import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.collections.SortCommand;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.UsedKeys;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.v1.RedisReply;
@@ -73,6 +77,9 @@ public final class ScriptCall {
      */
     private boolean hasWritten;
 
+    /** The slots by which the call was routed; null if it declares no key. */
+    private @Nullable SlotRange declaredSlots;
+
     /**
      * Registers EVALSHA and EVALSHA_RO. The node that receives EVAL turns it into EVALSHA, and attaches the script.
      * Both commands are registered as writes, so read-only scripts run on the primary too. They count as SHRINK,
@@ -102,6 +109,11 @@ public final class ScriptCall {
 
     private RedisReply run(KeySpace keys) {
         hasWritten = false;
+        declaredSlots = null;
+        for (var key : declaredKeys()) {
+            var slot = SlotRange.ofKey(key.toByteArray());
+            declaredSlots = declaredSlots == null ? slot : declaredSlots.span(slot);
+        }
         untracked = null;
         tracked = script().getCallerTracksKeys() ? Set.copyOf(declaredKeys()) : null;
         var reply = ScriptEngine.run(this, keys);
@@ -148,6 +160,7 @@ public final class ScriptCall {
         }
         var arguments = new Arguments(name, command.getArgumentsList());
         if (name.equals("keys") || name.equals("scan")) {
+            keys.undeclared().add(SlotRange.ALL, ByteString.EMPTY);
             var scan = new KeyScan(keys, checkLimits, maxBytes());
             requireArity(arguments, name.equals("keys") ? 2 : -2);
             return name.equals("keys") ? scan.all(arguments) : scan.page(arguments);
@@ -175,7 +188,21 @@ public final class ScriptCall {
                     .findFirst()
                     .orElse(null);
         }
+        noteUndeclared(definition, arguments, keys.undeclared());
         return definition.runNested(command, call.table(), keys);
+    }
+
+    private void noteUndeclared(DataCommand definition, Arguments arguments, UsedKeys undeclared) {
+        if (definition.name().startsWith("sort") && SortCommand.readsOtherSlots(arguments)) {
+            undeclared.add(SlotRange.ALL, ByteString.EMPTY);
+        }
+        for (int position : definition.keys().positions(arguments)) {
+            var key = arguments.bytes(position);
+            int slot = KeyHash.slotOf(key.toByteArray());
+            if (declaredSlots == null || !declaredSlots.contains(slot)) {
+                undeclared.add(SlotRange.of(slot), key);
+            }
+        }
     }
 
     /** Runs ECHO, PING or WAIT. They are not data commands: outside of scripts, the Redis port serves them itself. */

@@ -12,10 +12,12 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.v1.Position;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import java.util.List;
@@ -63,7 +65,8 @@ public final class SlotReader {
         this.freshness = freshness;
     }
 
-    TableRoutes table() {
+    /** The newest routes that the queries have used. */
+    public TableRoutes table() {
         return table;
     }
 
@@ -122,6 +125,15 @@ public final class SlotReader {
                     }
                     return null;
                 });
+    }
+
+    /** Whether a partition has applied exactly the entries up to a log index. */
+    CompletionStage<Boolean> isAt(int partition, long index, long deadlineNanos) {
+        var query = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 1, false);
+        return partitions
+                .changes(table.id(partition), query, freshness.in(table).of(partition), deadlineNanos)
+                .thenApply(
+                        reply -> isServed(reply) && reply instanceof ChangesReply.Kept kept && kept.index() == index);
     }
 
     /** Adds up the estimates of all partitions. */

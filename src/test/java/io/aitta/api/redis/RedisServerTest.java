@@ -7,12 +7,15 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.config.RedisSettings;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
@@ -38,9 +41,12 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -438,9 +444,15 @@ class RedisServerTest {
         }
     }
 
+    /** The same page, from a partition that has applied another entry since. */
+    private static ScanReply oneEntryEarlier(ScanReply reply) {
+        var page = (ScanReply.Page) reply;
+        return new ScanReply.Page(page.rows(), page.snapshot(), page.index() - 1, 2, 1_000, SlotRange.ALL);
+    }
+
     /** Each partition has few keys, so its own count is exact. But the coordinator would have to read their values. */
     @Test
-    void aSplitDatabaseWithLargeValuesIsCountedAndListedWithoutItsCoordinator() throws Exception {
+    void aSplitDatabaseThatIsTooLargeToLockShowsOneStateOrAnError() throws Exception {
         var topology = FakeTopology.of(3, "default", 2).toBuilder();
         topology.getTablesBuilder(0).setSharded(false);
         var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), false, false);
@@ -448,8 +460,33 @@ class RedisServerTest {
                 var redis = node.client()) {
             var size = new Estimate(2_500, 30 << 20, 0, 0, true);
             node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 7);
+            var scans = node.partitions.scans;
+            var first = new PartitionId("default", 1, 0);
+            var value = StoredValue.newBuilder().setVersion(1).build();
+            BiConsumer<Integer, String> hold = (partition, keys) -> scans.hold(
+                    first.sibling(partition),
+                    Stream.of(keys.split(" ")).collect(Collectors.toMap(ByteString::copyFromUtf8, key -> value)));
+            hold.accept(0, "a b old");
+            hold.accept(1, "c d");
+            // A key is renamed into the second partition just after the first has been read.
+            scans.onScan = asked -> {
+                var page = scans.respondNow(asked);
+                hold.accept(0, "a b");
+                hold.accept(1, "c d new");
+                scans.onScan = later -> null;
+                return oneEntryEarlier(page);
+            };
+            assertThat(redis.call("KEYS", "*"))
+                    .asInstanceOf(InstanceOfAssertFactories.LIST)
+                    .containsExactlyInAnyOrder("a", "b", "c", "d", "new");
+            assertThat(redis.call("DBSIZE")).isEqualTo(5L);
+
+            scans.onScan = asked -> oneEntryEarlier(scans.respondNow(asked));
+            assertThat(redis.call("KEYS", "*")).asString().contains("ERR", "written too often", "use SCAN");
+            assertThat(redis.call("DBSIZE")).asString().contains("ERR", "written too often", "estimate-dbsize");
+            assertThat(scans.snapshots).isEmpty();
+            redis.call("READONLY");
             assertThat(redis.call("DBSIZE")).isEqualTo(5_000L);
-            assertThat(redis.call("KEYS", "*")).isEqualTo(List.of());
         }
     }
 

@@ -7,6 +7,7 @@ import io.aitta.api.redis.Cursors.Position;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.api.scan.AtomicKeyScan;
 import io.aitta.api.scan.SlotReader;
 import io.aitta.api.scan.TableScan;
 import io.aitta.common.KeyHash;
@@ -50,6 +51,8 @@ public final class ScanCommands {
     /** The coordinator reads the values too, and has a limit of twice this size. */
     private static final long MAX_LOCKED_BYTES = 32 << 20;
 
+    private static final String KEYS_ADVICE = "use SCAN, or a pattern with a longer literal prefix";
+
     private ScanCommands() {}
 
     private static void collect(Request request, ByteString key, List<ByteString> found) {
@@ -57,7 +60,7 @@ public final class ScanCommands {
         found.add(key);
     }
 
-    private static SlotReader reader(Request request, ReadLevel level) {
+    static SlotReader reader(Request request, ReadLevel level) {
         return new SlotReader(
                 request.services.node().partitions(),
                 request.services.routing(),
@@ -129,14 +132,38 @@ public final class ScanCommands {
     }
 
     /**
-     * Whether a command on all keys must run at the coordinator to show one state, because the snapshots of several
-     * partitions are not taken at one point in time. A Redis Cluster does not promise one state, and neither does a replica.
+     * Like {@link #visitAll}, but the keys are those of one instant, or the command fails.
+     *
+     * @param advice what to do instead, for the error message
      */
-    static boolean needsCoordinator(Request request) {
-        return request.table().isSplitSingleRedis() && request.client.readLevel() == ReadLevel.STRONG;
+    static CompletableFuture<Void> visitOneState(
+            Request request, KeySpan span, String advice, Consumer<List<Row>> visitor) {
+        var scan = new AtomicKeyScan(reader(request, ReadLevel.STRONG), span, MAX_ROWS, PAGE_BYTES);
+        return scan.open(request.services.deadline())
+                .thenCompose(isOpen -> {
+                    if (!isOpen) {
+                        throw RedisException.limit(
+                                "the table is split, too large to lock, and written too often to read one"
+                                        + " state of all its keys: " + advice);
+                    }
+                    return repeatWhile(() -> !scan.hasEnded(), () -> scan.read(request.services.deadline())
+                            .thenAccept(visitor));
+                })
+                .whenComplete((done, failure) -> scan.release())
+                .toCompletableFuture();
     }
 
-    /** Whether the coordinator may read so many keys. More keys are read from one snapshot of each partition. */
+    /** Whether a command on all keys must show one state. Neither cluster mode nor READONLY promises that. */
+    static boolean needsOneState(Request request) {
+        return !request.table().isRedisCluster() && request.client.readLevel() == ReadLevel.STRONG;
+    }
+
+    /** Whether a command on few keys runs at the coordinator, whose locks give it one state however busy the table is. */
+    static boolean needsCoordinator(Request request) {
+        return request.table().isSplitSingleRedis() && needsOneState(request);
+    }
+
+    /** Whether the coordinator may read so many keys. More keys are read by {@link #visitOneState}. */
     static boolean fitsCoordinator(Estimate size) {
         return size.keys() <= MAX_LOCKED_KEYS && scannedBytes(size) <= MAX_LOCKED_BYTES;
     }
@@ -172,8 +199,11 @@ public final class ScanCommands {
             }
             request.requireReplyFits(bytes.get());
         };
-        return new Plan.Async(() ->
-                visitAll(request, request.client.readLevel(), span, visitor).thenApply(done -> Reply.bulks(found)));
+        boolean needsOneState = needsOneState(request);
+        return new Plan.Async(() -> (needsOneState
+                        ? visitOneState(request, span, KEYS_ADVICE, visitor)
+                        : visitAll(request, request.client.readLevel(), span, visitor))
+                .thenApply(done -> Reply.bulks(found)));
     }
 
     public static Plan randomKey(Request request) {

@@ -10,11 +10,14 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
+import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +27,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
  * large to scan gets an error, unless the operator has chosen estimates. A small table that has several partitions and
- * presents itself as a single Redis is counted by its coordinator, so that the count is that of one state. Thread-safe.
+ * presents itself as a single Redis is counted by its coordinator, so that the count is that of one state. A larger one
+ * is counted in one state too, or gets an error. Thread-safe.
  */
 public final class SizeCommand {
     /**
@@ -39,13 +43,16 @@ public final class SizeCommand {
     private static final String ADVICE = "DBSIZE counts them all. INFO keyspace has an estimate, and DBSIZE replies"
             + " with that estimate if aitta.redis.estimate-dbsize is on";
 
+    /** What callers must have in common to share a scan. The table is identified by its first partition. */
+    private record Count(PartitionId table, boolean needsOneState) {}
+
     private final boolean estimates;
 
     /**
-     * The tables that are being scanned, by their first partition. The value is the result of the following scan, or null
+     * The scans in progress. The value is the result of the following scan, or null
      * while nobody waits for one. Guarded by {@code this}.
      */
-    private final Map<PartitionId, @Nullable CompletableFuture<Long>> nextScans = new HashMap<>();
+    private final Map<Count, @Nullable CompletableFuture<Long>> nextScans = new HashMap<>();
 
     /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */
     public SizeCommand(boolean estimates) {
@@ -53,21 +60,25 @@ public final class SizeCommand {
     }
 
     Plan plan(Request request) {
-        return new Plan.Later(() -> ScanCommands.count(request, ReadLevel.STRONG, request.services.deadline())
-                .thenCompose(total -> plan(request, total)));
+        var reader = ScanCommands.reader(request, ReadLevel.STRONG);
+        return new Plan.Later(() -> reader.count(KeySpan.ALL, request.services.deadline())
+                .thenCompose(total -> plan(request, total, reader.table().partitions())));
     }
 
-    private CompletableFuture<Plan> plan(Request request, Estimate total) {
+    /** @param partitions how many partitions were counted, which includes those of a split since the request was routed */
+    private CompletableFuture<Plan> plan(Request request, Estimate total, int partitions) {
+        boolean needsOneState = ScanCommands.needsOneState(request);
         if (estimates && !total.exact()) {
             return CompletableFuture.completedFuture(Reply.integer(total.keys()));
         } else if (ScanCommands.needsCoordinator(request) && ScanCommands.fitsCoordinator(total)) {
             return CompletableFuture.completedFuture(CommandPlanner.plan(request, DataCommands.named("dbsize")));
-        } else if (total.exact()) {
+        } else if (total.exact() && (partitions == 1 || estimates || !needsOneState)) {
             return CompletableFuture.completedFuture(Reply.integer(total.keys()));
         } else if (isTooLargeToScan(total, request.services.node().deadline())) {
             throw tooManyKeys(total);
         }
-        return joinNextScan(request.table().id(0), request).thenApply(Reply::integer);
+        return joinNextScan(new Count(request.table().id(0), needsOneState), request)
+                .thenApply(Reply::integer);
     }
 
     private static RedisException tooManyKeys(Estimate total) {
@@ -84,27 +95,30 @@ public final class SizeCommand {
      * Returns the result of a scan that starts now, or after the one in progress. A new caller cannot share the scan in
      * progress, because that scan may miss the caller's latest writes.
      */
-    private CompletableFuture<Long> joinNextScan(PartitionId table, Request request) {
+    private CompletableFuture<Long> joinNextScan(Count count, Request request) {
         synchronized (this) {
-            if (nextScans.containsKey(table)) {
-                return nextScans.computeIfAbsent(table, nobodyWaits -> new CompletableFuture<>());
+            if (nextScans.containsKey(count)) {
+                return nextScans.computeIfAbsent(count, nobodyWaits -> new CompletableFuture<>());
             }
-            nextScans.put(table, null);
+            nextScans.put(count, null);
         }
         var result = new CompletableFuture<Long>();
-        scan(table, request, result);
+        scan(count, request, result);
         return result;
     }
 
-    private void scan(PartitionId table, Request request, CompletableFuture<Long> result) {
+    private void scan(Count count, Request request, CompletableFuture<Long> result) {
         long deadlineNanos = request.services.deadline();
         var keys = new AtomicLong();
+        Consumer<List<Row>> visitor = rows -> {
+            ScanCommands.requireTime(deadlineNanos, ADVICE);
+            keys.addAndGet(rows.size());
+        };
         CompletableFuture.completedFuture(null)
                 .thenComposeAsync(
-                        begun -> ScanCommands.visitAll(request, ReadLevel.STRONG, KeySpan.ALL, rows -> {
-                            ScanCommands.requireTime(deadlineNanos, ADVICE);
-                            keys.addAndGet(rows.size());
-                        }),
+                        begun -> count.needsOneState
+                                ? ScanCommands.visitOneState(request, KeySpan.ALL, ADVICE, visitor)
+                                : ScanCommands.visitAll(request, ReadLevel.STRONG, KeySpan.ALL, visitor),
                         request.services.steps().tasks())
                 .whenComplete((done, failure) -> {
                     if (failure == null) {
@@ -112,15 +126,15 @@ public final class SizeCommand {
                     } else {
                         result.completeExceptionally(failure);
                     }
-                    continueAfterScan(table, request);
+                    continueAfterScan(count, request);
                 });
     }
 
-    private synchronized void continueAfterScan(PartitionId table, Request request) {
-        var next = nextScans.remove(table);
+    private synchronized void continueAfterScan(Count count, Request request) {
+        var next = nextScans.remove(count);
         if (next != null) {
-            nextScans.put(table, null);
-            scan(table, request, next);
+            nextScans.put(count, null);
+            scan(count, request, next);
         }
     }
 }

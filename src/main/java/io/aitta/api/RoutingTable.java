@@ -163,6 +163,14 @@ public final class RoutingTable {
         return Collections.unmodifiableCollection(tables.values());
     }
 
+    /** @throws ApiException if the table exists, and a merge has paused it */
+    public void requireInService(String name) {
+        TableRoutes routes = tables.get(name);
+        if (routes != null) {
+            routes.requireInService();
+        }
+    }
+
     public boolean hasTable(String name) {
         return tables.containsKey(name);
     }
@@ -334,6 +342,30 @@ public final class RoutingTable {
             return !isRedisCluster() && table.getOptions().getPipelineOrder() != PipelineOrder.PIPELINE_ORDER_PARTITION;
         }
 
+        /** @throws ApiException if a merge has paused the table */
+        public void requireInService() {
+            requireMergeId(0);
+        }
+
+        /** @throws ApiException unless the id is that of the merge in progress, or 0 while there is none */
+        public void requireMergeId(long id) {
+            if (id != table.getMerge().getId()) {
+                throw ApiException.of(
+                        ErrorReason.TABLE_PAUSED,
+                        id == 0
+                                ? "table '" + name() + "' is paused until 'aitta table merge' has completed"
+                                : "another command has cancelled the merge of table '" + name()
+                                        + "' or taken it over, or this node's topology is outdated");
+            }
+        }
+
+        /** @throws ApiException if the table lacks keys, because a merge is restoring them */
+        public void requireAllKeys() {
+            if (!table.getMerge().getBackup().isEmpty()) {
+                requireInService();
+            }
+        }
+
         public boolean splitsByItself() {
             return table.getSharded();
         }
@@ -453,7 +485,8 @@ public final class RoutingTable {
          * @param nodesLimit the node's limit in bytes
          */
         public int maxValueBytes(int nodesLimit) {
-            int own = table.getOptions().getMaxValueBytes();
+            // A merge also restores the values that were written before the limit was lowered.
+            int own = table.hasMerge() ? 0 : table.getOptions().getMaxValueBytes();
             return own == 0 || Integer.compareUnsigned(own, nodesLimit) > 0 ? nodesLimit : own;
         }
 

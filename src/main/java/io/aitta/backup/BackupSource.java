@@ -52,7 +52,7 @@ public interface BackupSource {
 
     /** Like {@link #indexes}, for any table. It asks nothing if the table cannot have an index. */
     default List<List<String>> indexesIfPossible(Table table) {
-        return table.getPartitions() == 1 ? indexes(table) : List.of();
+        return table.getPartitions() == 1 && !table.hasMerge() ? indexes(table) : List.of();
     }
 
     /** Starts to read a partition of this table. */

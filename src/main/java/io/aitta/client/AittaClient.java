@@ -90,7 +90,14 @@ public final class AittaClient implements AutoCloseable {
      */
     public AittaTable table(String name) {
         return new AittaTable(new TableScope(
-                name, calls, sessions, deadline, commandDeadline, Consistency.TABLE_DEFAULT, Acknowledgement.QUORUM));
+                name,
+                calls,
+                sessions,
+                deadline,
+                commandDeadline,
+                Consistency.TABLE_DEFAULT,
+                Acknowledgement.QUORUM,
+                0));
     }
 
     /**

@@ -16,18 +16,23 @@ record TableScope(
         Duration deadline,
         Duration commandDeadline,
         Consistency consistency,
-        Acknowledgement acknowledgement) {
+        Acknowledgement acknowledgement,
+        long mergeId) {
+    TableScope withMergeId(long other) {
+        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, acknowledgement, other);
+    }
+
     TableScope withDeadline(Duration other) {
         return new TableScope(
-                table, calls, sessions, AittaClient.checkDeadline(other), other, consistency, acknowledgement);
+                table, calls, sessions, AittaClient.checkDeadline(other), other, consistency, acknowledgement, mergeId);
     }
 
     TableScope withConsistency(Consistency other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, other, acknowledgement);
+        return new TableScope(table, calls, sessions, deadline, commandDeadline, other, acknowledgement, mergeId);
     }
 
     TableScope withAcknowledgement(Acknowledgement other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, other);
+        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, other, mergeId);
     }
 
     /**

@@ -14,6 +14,8 @@ public enum Feature {
 
     /** The table option {@code pipeline_order}. */
     PIPELINE_ORDER(4),
+    /** A table can be paused, and replaced with one of one partition. An older node would ignore the pause. */
+    TABLE_MERGE(4),
     /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
     PACKED_OUTCOMES(4),
 

@@ -186,6 +186,16 @@ public final class TopologyPlacements implements Placements {
     }
 
     @Override
+    public Term initialTermOf(PartitionId partition) {
+        // A merge creates only partition 0. The child of a later split continues its parent's log.
+        return onDisk.get()
+                .table(partition.table())
+                .filter(table -> table.partition(0).equals(partition))
+                .map(table -> Term.firstOfRecoveryEpoch(table.message().getInitialRecoveries()))
+                .orElseGet(() -> Placements.super.initialTermOf(partition));
+    }
+
+    @Override
     public Term termOf(PartitionId partition) {
         var reported =
                 topology.get().partition(partition).map(PartitionInfo::term).orElse(Term.ZERO);

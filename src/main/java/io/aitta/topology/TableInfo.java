@@ -7,7 +7,9 @@ import io.aitta.common.SlotRange;
 import io.aitta.common.Zones;
 import io.aitta.proto.record.v1.TableRecord;
 import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableMerge;
 import io.aitta.proto.v1.TableOptions;
 import java.util.Collection;
 import java.util.List;
@@ -182,6 +184,34 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setPartitions(partitions() + 1)
                         .setOptions(table.getOptions().toBuilder().clearOrderedIndex()))
                 .withPartitionsWanted(partitionsWanted());
+    }
+
+    /** Returns a copy that splits only on command. A table that was a Redis Cluster stays one for its clients. */
+    public TableInfo withManualSplits() {
+        boolean isCluster = isSharded() && message().getOptions().getRedisMode() != RedisMode.REDIS_MODE_STANDALONE;
+        var cluster = TableOptions.newBuilder()
+                .setRedisMode(RedisMode.REDIS_MODE_CLUSTER)
+                .build();
+        return (isCluster ? withOptions(cluster) : this).withSharded(false);
+    }
+
+    public TableInfo withMerge(TableMerge merge) {
+        return with(table -> table.setMerge(merge));
+    }
+
+    public TableInfo withoutMerge() {
+        return with(Table.Builder::clearMerge);
+    }
+
+    /**
+     * Returns the table of one partition with which a merge replaces this one. It begins in a recovery epoch that no group
+     * of this table has reached, so its versions and fencing tokens are above all that were issued under its name.
+     */
+    public TableInfo merged(Epoch created) {
+        return withManualSplits().afterReplacedCoordinator().with(table -> table.setCreatedEpoch(created.value())
+                .setPartitions(1)
+                .clearPartitionsWanted()
+                .setInitialRecoveries(table.getRecoveries()));
     }
 
     public TableInfo afterRecovery() {

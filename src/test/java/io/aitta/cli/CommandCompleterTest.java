@@ -47,7 +47,15 @@ class CommandCompleterTest {
                 .containsExactly("Prints the value of a key: a string or a JSON document.");
         assertThat(offered("table "))
                 .containsExactly(
-                        "create", "alter", "split", "list", "describe", "drop", "set-replicas", "set-learners");
+                        "create",
+                        "alter",
+                        "split",
+                        "merge",
+                        "list",
+                        "describe",
+                        "drop",
+                        "set-replicas",
+                        "set-learners");
         assertThat(offered("help table ")).contains("create", "alter");
         assertThat(offered("help ")).contains("get", "txn");
         assertThat(offered("get a ")).isEmpty();

@@ -610,6 +610,15 @@ final class CheckRules {
     private void splits(TableInfo table) {
         boolean hasIndexes =
                 IndexChecks.hasIndexes(table.name(), cluster.reports().nodes().values());
+        if (table.message().hasMerge()) {
+            add(
+                            CHECK_VERDICT_CRITICAL,
+                            CHECK_KIND_SPLIT,
+                            "table " + table.name()
+                                    + " is paused for a merge, and rejects reads and writes. If 'aitta table merge'"
+                                    + " is no longer running, repeat it")
+                    .setTable(table.name());
+        }
         if (table.awaitsSplits()) {
             String state = hasIndexes
                     ? IndexChecks.heldSplit(table.name())

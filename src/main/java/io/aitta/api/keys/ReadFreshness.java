@@ -43,10 +43,11 @@ public final class ReadFreshness {
 
     /**
      * @param maxStalenessMillis unsigned; 0 for no limit
-     * @throws ApiException if the consistency is unknown, or does not allow a staleness bound
+     * @throws ApiException if the consistency is unknown, or does not allow a staleness bound, or the table is paused
      */
     public static ReadFreshness of(
             ReadConsistency consistency, long maxStalenessMillis, RequestHeader header, TableRoutes table) {
+        table.requireMergeId(header.getMergeId());
         ReadConsistency requested =
                 consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED ? table.defaultConsistency() : consistency;
         if (requested == ReadConsistency.UNRECOGNIZED) {

@@ -159,6 +159,7 @@ public record RequestValidator(LimitSettings limits) {
             throw TableNames.isProtected(name);
         }
         TableRoutes table = routing.table(name);
+        table.requireMergeId(header.getMergeId());
         session(header);
         return table;
     }

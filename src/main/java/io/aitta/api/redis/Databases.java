@@ -109,7 +109,9 @@ public final class Databases {
     }
 
     public static Plan flushAll(Request request) {
-        var steps = all(request, Role.READ_WRITE).stream()
+        var tables = all(request, Role.READ_WRITE);
+        tables.forEach(TableRoutes::requireInService);
+        var steps = tables.stream()
                 .flatMap(table -> new CommandPlanner(request.in(table), DataCommands.named("flushall"), request.from(1))
                         .steps().stream())
                 .toList();

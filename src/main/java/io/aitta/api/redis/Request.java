@@ -110,7 +110,9 @@ public final class Request extends Arguments {
      */
     public TableRoutes table() {
         if (table == null) {
-            table = routes().table(client.table);
+            var selected = routes().table(client.table);
+            selected.requireInService();
+            table = selected;
         }
         return table;
     }

@@ -135,6 +135,13 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     }
 
     private CompletableFuture<Void> write(List<Step> group, long deadlineNanos) {
+        try {
+            // A step may wait in its pipeline for any time, so a merge may have paused its table since it was planned.
+            routing.now().requireInService(group.get(0).table.name());
+        } catch (ApiException paused) {
+            group.forEach(step -> step.error = paused);
+            return CompletableFuture.completedFuture(null);
+        }
         var writes = group.stream().map(step -> step.write(step.isRead())).toList();
         var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
         var done = new CompletableFuture<Void>();

@@ -36,6 +36,7 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
     @Override
     public Source<BackupRecord, NotUsed> readPartition(ReadPartitionRequest request) {
         var table = routing.now().table(request.getTable());
+        table.requireAllKeys();
         // Unsigned: a negative number is larger than any partition count.
         if (Integer.compareUnsigned(request.getPartition(), table.partitions()) >= 0) {
             throw ApiException.inField(

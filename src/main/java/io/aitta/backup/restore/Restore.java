@@ -247,6 +247,15 @@ public final class Restore {
         }
     }
 
+    /** Whether an interrupted restore with the same options has left its progress. */
+    boolean isResumable() throws IOException {
+        var setup = setup();
+        return setup.file()
+                .read()
+                .filter(saved -> saved.choice().what().equals(setup.description()))
+                .isPresent();
+    }
+
     private RestoreProgress.Setup setup() {
         return new RestoreProgress.Setup(repository.location(), target.clusterId(), options, saveProgressEveryBytes);
     }
@@ -434,6 +443,10 @@ public final class Restore {
             partitions = existing.get().getPartitions();
             replicas = existing.get().getReplicas();
             target.alter(plan.as(), table);
+            if (partitions > options.partitions().orElse(partitions)) {
+                warnings.add("table '" + plan.as() + "' exists, so it keeps its " + partitions
+                        + " partitions; 'aitta table merge' returns it to one");
+            }
         }
         if (replicas < table.replicas()) {
             warnings.add("table '" + plan.as() + "' has " + replicas + " replicas here, it had " + table.replicas()

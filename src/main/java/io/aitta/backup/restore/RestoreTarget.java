@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
 import io.aitta.client.Condition;
 import io.aitta.client.Consistency;
 import io.aitta.client.KeyRange;
@@ -112,12 +113,23 @@ public interface RestoreTarget {
 
         private final AittaClient client;
         private final Duration deadline;
+        private final long mergeId;
         private final Map<String, RowWriter> writers = new ConcurrentHashMap<>();
 
         /** @param deadline the deadline of each call */
         public ClientTarget(AittaClient client, Duration deadline) {
+            this(client, deadline, 0);
+        }
+
+        /** @param mergeId that of the merge which has paused the table */
+        ClientTarget(AittaClient client, Duration deadline, long mergeId) {
             this.client = client;
             this.deadline = deadline;
+            this.mergeId = mergeId;
+        }
+
+        private AittaTable keysOf(String table) {
+            return client.table(table).withMergeId(mergeId);
         }
 
         @Override
@@ -137,7 +149,7 @@ public interface RestoreTarget {
 
         @Override
         public void read(String table, BiConsumer<Row, OptionalLong> receiver) {
-            new TableReader(client.table(table).withDeadline(LONG).withConsistency(Consistency.STRONG), receiver).run();
+            new TableReader(keysOf(table).withDeadline(LONG).withConsistency(Consistency.STRONG), receiver).run();
         }
 
         @Override
@@ -149,7 +161,7 @@ public interface RestoreTarget {
 
         @Override
         public boolean isEmpty(String table) {
-            var scan = client.table(table)
+            var scan = keysOf(table)
                     .withDeadline(LONG)
                     .withConsistency(Consistency.STRONG)
                     .scan(KeyRange.all(), ScanOptions.DEFAULT.keysOnly().limit(1));
@@ -215,14 +227,15 @@ public interface RestoreTarget {
             int limit = table(table)
                     .map(found -> found.getOptions().getMaxValueBytes())
                     .orElse(0);
-            boolean isAboveLimit = limit != 0 && valueBytes > limit;
+            // The limit does not apply to a merge.
+            boolean isAboveLimit = mergeId == 0 && limit != 0 && valueBytes > limit;
             if (isAboveLimit) {
                 setValueLimit(table, 0);
             }
             try {
                 // No key ever has this version, so the write is checked but never applied.
                 var never = SetOptions.DEFAULT.onlyIf(Condition.hasVersion(Long.MAX_VALUE));
-                client.table(table)
+                keysOf(table)
                         .withDeadline(deadline)
                         .set(ByteString.copyFrom(new byte[keyBytes]), ByteString.copyFrom(new byte[valueBytes]), never)
                         .await();
@@ -242,13 +255,13 @@ public interface RestoreTarget {
 
         @Override
         public void flush(String table) {
-            client.table(table).withDeadline(LONG).flush().await();
+            keysOf(table).withDeadline(LONG).flush().await();
         }
 
         @Override
         public CompletionStage<Boolean> write(String table, Row row, OptionalLong expiresAtMillis) {
             var writer = writers.computeIfAbsent(
-                    table, name -> new RowWriter(client.table(name).withDeadline(deadline), false, false));
+                    table, name -> new RowWriter(keysOf(name).withDeadline(deadline), false, false));
             return expiresAtMillis.isPresent()
                     ? writer.writeExpiringAt(row, expiresAtMillis.getAsLong())
                     : writer.write(row);
@@ -256,7 +269,7 @@ public interface RestoreTarget {
 
         @Override
         public void createIndexes(String table, List<List<String>> commands) {
-            IndexDefinitions.write(client.table(table).withDeadline(LONG), commands);
+            IndexDefinitions.write(keysOf(table).withDeadline(LONG), commands);
         }
 
         @Override

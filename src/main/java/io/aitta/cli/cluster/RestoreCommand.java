@@ -83,7 +83,8 @@ final class RestoreCommand extends AdminCliCommand {
             names = "--partitions",
             paramLabel = "N",
             description =
-                    "The number of partitions of new tables that were sharded or split, 1 to 256 (default: as before).")
+                    "The number of partitions of new tables that were sharded or split, 1 to 256 (default: as before). "
+                            + "An existing table keeps its partitions: see 'aitta table merge'.")
     private @Nullable Integer partitions;
 
     @Option(names = "--overwrite", description = "Delete the data of existing tables.")
@@ -140,7 +141,7 @@ final class RestoreCommand extends AdminCliCommand {
     @SuppressWarnings("try")
     private int restore(BackupRepository backups, Restore.Options options) throws IOException {
         var target = new RestoreTarget.ClientTarget(client(), settings().timeout());
-        var restore = new Restore(backups, target, options, this::show);
+        var restore = new Restore(backups, target, options, now -> show(progress, now));
         progress.start();
         try (var interrupts = InterruptHandler.onCtrlC(restore::stop)) {
             var result = resume ? restore.resume() : restore.run();
@@ -152,7 +153,7 @@ final class RestoreCommand extends AdminCliCommand {
         }
     }
 
-    private void show(Restore.State now) {
+    static void show(ProgressMixin progress, Restore.State now) {
         switch (now.phase()) {
             case READ_LOG -> progress.update(now.done(), now.total(), () -> "reading the log of changes");
             case VERIFY -> progress.update(now.done(), now.total(), () -> "verifying the backup");

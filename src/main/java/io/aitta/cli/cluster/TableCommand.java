@@ -35,11 +35,12 @@ import picocli.CommandLine.Parameters;
 /** Groups the table commands. */
 @Command(
         name = "table",
-        description = "Creates, alters, splits, shows and drops tables.",
+        description = "Creates, alters, splits, merges, shows and drops tables.",
         subcommands = {
             TableCommand.CreateCommand.class,
             TableCommand.AlterCommand.class,
             TableSplitCommand.class,
+            TableMergeCommand.class,
             TableCommand.ListCommand.class,
             TableCommand.DescribeCommand.class,
             TableCommand.DropCommand.class

@@ -37,7 +37,7 @@ public final class IndexCommands {
 
     public static final String ONE_PARTITION =
             "ERR search indexes need a table with one partition, and this table is split or about to be;"
-                    + " create another with 'aitta table create NAME --manual-splits'";
+                    + " create another with 'aitta table create NAME --manual-splits', or use 'aitta table merge'";
 
     /** Each replica keeps all names and definitions on its heap. */
     private static final int MAX_NAME_BYTES = 1 << 10;

@@ -107,7 +107,7 @@ public final class RedisException extends RuntimeException {
             // Redis Cluster clients retry these errors.
             case NO_QUORUM, NO_PRIMARY, STOPPING, DISK_STALLED, PARTITION_NOT_FOUND -> "CLUSTERDOWN " + message;
             case OVERLOADED, SESSION_FULL, QUOTA_EXCEEDED, TOO_STALE, WRONG_PARTITION -> "TRYAGAIN " + message;
-            case STARTING -> "LOADING " + message;
+            case STARTING, TABLE_PAUSED -> "LOADING " + message;
             case DISK_FULL -> "OOM " + message;
             case CROSS_SLOT -> "CROSSSLOT " + message;
             case NO_TOKEN -> "NOAUTH Authentication required.";

@@ -138,8 +138,7 @@ final class LogStartup {
         var term = replicaContext.placements().termOf(id);
         return initialVoters.isPresent()
                 ? new Input.Bootstrap(
-                        initialVoters.get(),
-                        id.isCoordinator() ? Term.firstOfRecoveryEpoch(term.recoveryEpoch()) : Term.ZERO)
+                        initialVoters.get(), replicaContext.placements().initialTermOf(id))
                 : new Input.Join(term);
     }
 }

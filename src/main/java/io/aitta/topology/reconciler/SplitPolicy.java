@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
 
 /**
  * Decides which partitions should split. Each additional partition spreads the writes over more and smaller log
- * entries, which makes them more expensive, and partitions are never merged. Therefore a split needs evidence that it
+ * entries, which makes them more expensive, and a merge pauses the table. Therefore a split needs evidence that it
  * helps. Deterministic; not thread-safe.
  */
 public final class SplitPolicy {

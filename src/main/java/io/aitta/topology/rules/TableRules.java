@@ -134,8 +134,11 @@ final class TableRules {
                         table.name(), count(table.partitions(), "partition"), count(table.replicas(), "replica"));
     }
 
-    private static TopologyBuilder alter(Topology topology, AlterTableRequest alter) {
+    private static TopologyBuilder alter(Topology topology, AlterTableRequest alter, ByAdmin now) {
         Validation.checkOrdinaryTableName(alter.getName());
+        if (alter.hasMerge()) {
+            return MergeRules.apply(topology, alter, now);
+        }
         Validation.rejectField(
                 alter.getOptions().equals(TableOptions.getDefaultInstance())
                         && !alter.getSharded()
@@ -164,14 +167,8 @@ final class TableRules {
             next.put(altered.withSharded(true)).describe("table '%s' became sharded", table.name());
         }
         if (alter.getManualSplits() && table.isSharded()) {
-            // A table that is no longer sharded would stop being a Redis Cluster under its clients.
-            var mode = altered.message().getOptions().getRedisMode();
-            if (!alter.getOptions().hasRedisMode() && mode != RedisMode.REDIS_MODE_STANDALONE) {
-                altered = altered.withOptions(TableOptions.newBuilder()
-                        .setRedisMode(RedisMode.REDIS_MODE_CLUSTER)
-                        .build());
-            }
-            next.put(altered.withSharded(false)).describe("table '%s' splits only on command", table.name());
+            next.put(table.withManualSplits().withOptions(alter.getOptions()))
+                    .describe("table '%s' splits only on command", table.name());
         }
         return next;
     }

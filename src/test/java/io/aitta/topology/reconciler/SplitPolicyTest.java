@@ -41,7 +41,7 @@ class SplitPolicyTest {
             assertThat(cluster.topology.splitting()).hasSizeLessThanOrEqualTo(4);
         }
         assertThat(partitions()).extracting(PartitionInfo::slots).containsExactlyInAnyOrderElementsOf(plan);
-        assertThatThrownBy(() -> request(10)).hasMessageContaining("never merged");
+        assertThatThrownBy(() -> request(10)).hasMessageContaining("aitta table merge");
         assertThatThrownBy(() -> request(257)).hasMessageContaining("at most 256");
     }
 

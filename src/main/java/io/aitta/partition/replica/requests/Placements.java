@@ -82,6 +82,13 @@ public interface Placements {
         return Term.ZERO;
     }
 
+    /** The term in which a group is bootstrapped. It is above zero if the group replaces others, whose versions it must exceed. */
+    default Term initialTermOf(PartitionId partition) {
+        return partition.isCoordinator()
+                ? Term.firstOfRecoveryEpoch(termOf(partition).recoveryEpoch())
+                : Term.ZERO;
+    }
+
     /**
      * The membership with which the partition's Raft group is bootstrapped. Empty if this node, whose id is
      * {@code node}, is not among those members, or has discarded its replica since.

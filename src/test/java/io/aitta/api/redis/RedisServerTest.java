@@ -460,6 +460,8 @@ class RedisServerTest {
                 var redis = node.client()) {
             var size = new Estimate(2_500, 30 << 20, 0, 0, true);
             node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 7);
+            // The fake scans then report the log indexes too.
+            node.partitions.logs = null;
             var scans = node.partitions.scans;
             var first = new PartitionId("default", 1, 0);
             var value = StoredValue.newBuilder().setVersion(1).build();

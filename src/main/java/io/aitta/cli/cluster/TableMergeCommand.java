@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import com.google.common.collect.Comparators;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupProgress;
 import io.aitta.backup.restore.Merge;
@@ -39,6 +40,9 @@ import picocli.CommandLine.Parameters;
                 """,
         footer = {"  aitta table merge default /backups/merge", "  aitta table merge default --cancel"})
 final class TableMergeCommand extends AdminCliCommand.ForTable {
+    /** A call that times out can leave the table paused, which is worse than waiting for a slow node. */
+    private static final Duration MIN_DEADLINE = Duration.ofSeconds(30);
+
     @Parameters(index = "1", arity = "0..1", paramLabel = "LOCATION", description = BackupCommand.LOCATION)
     private @Nullable String location;
 
@@ -82,7 +86,7 @@ final class TableMergeCommand extends AdminCliCommand.ForTable {
         if (!yes && describeTable(table).getTable().getPartitions() > 1) {
             confirm("Table " + table + " rejects all reads and writes until the merge is complete.", table, "--yes");
         }
-        var options = new Merge.Options(table, grace, settings().timeout(), temporary);
+        var options = new Merge.Options(table, grace, Comparators.max(settings().timeout(), MIN_DEADLINE), temporary);
         try (var backups = BackupLocations.open(backupLocation, io().environment())) {
             progress.start();
             var result = new Merge(client(), backups, options, new ProgressListener()).run();

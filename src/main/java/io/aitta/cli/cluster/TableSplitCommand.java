@@ -22,8 +22,11 @@ import picocli.CommandLine.Option;
         description = {
             "Splits a table into more partitions, while its clients keep running.",
             "The widest partitions are halved in the background, so a power of two gives equal partitions. A split "
-                    + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Partitions are "
-                    + "never merged.",
+                    + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Only "
+                    + "'aitta table merge' undoes a split, and it pauses the table.",
+            "Redis clients then see some differences without an error: each partition has its own clock, its own order of "
+                    + "notifications and its own lag after READONLY, and a blocked pop on several partitions is served slightly "
+                    + "later. See docs/REDIS-DIFFERENCES.md.",
             "Transactions keep working on any keys, but are slower if their keys are in several partitions. So try "
                     + "--dry-run first, under the usual load. A split that it advises against needs a confirmation. A split table can have no search index."
         },
@@ -96,7 +99,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
         if (split.getPartitions() > Math.max(now.getPartitions(), now.getPartitionsWanted())) {
             io().err().print(CrossPartitionReport.estimate(estimate).stripLeading());
             warn("after the split, table " + table
-                    + " can have no search index, and only a restore returns it to one partition");
+                    + " can have no search index, and 'aitta table merge' needs a pause to undo the split");
             confirm("The split would probably make the table slower.", table, "--yes");
         }
     }

@@ -69,9 +69,9 @@ class TurnSimulationTest {
     private static long seedThatFinds(TurnBug planted) {
         return switch (planted) {
             case WRITE_SET_SENT_ONCE, REVISION_IS_NOT_REPORTED -> 3;
-            case NO_FENCE, WRITE_SET_NOT_STORED -> 5;
+            case WRITE_SET_NOT_STORED -> 5;
             case LOCK_SPANS_SPLIT -> 6;
-            case SET_ASIDE_WRITE_IS_OVERTAKEN, WATCH_IGNORES_HISTORY -> 7;
+            case NO_FENCE, SET_ASIDE_WRITE_IS_OVERTAKEN, WATCH_IGNORES_HISTORY -> 7;
             case PARTITION_NEVER_ASKS -> 9;
             case LOST_LOCK_IS_TAKEN_AGAIN -> 10;
             case FULL_DISK_REJECTS_WRITE_SET -> 11;

@@ -119,6 +119,20 @@ class WatermarkReaderTest {
         assertThat(read(divide("hgetall", "a"))).hasSize(1);
     }
 
+    /** The turn may see the key alive, and commit after the reader has got another of the turn's keys. */
+    @Test
+    void aKeyThatHasExpiredWhileItWasLockedCountsAsChanged() {
+        write("set", "a", 1, "px", 5);
+        step(1, "a");
+        nowMillis += 10;
+        step(1, "d");
+        read(divide("get", "{a}other"));
+        step(2);
+
+        assertThat(read(divide("get", "a"))).isEmpty();
+        assertThat(read(divide("get", "a"))).hasSize(1);
+    }
+
     @Test
     void aKeyThatIsWrittenConstantlyEndsTheRoundsAndThePipeline() {
         beforeRequest = () -> write("incr", "a");
@@ -203,6 +217,13 @@ class WatermarkReaderTest {
 
     private static DividedRead divide(Object... arguments) {
         return DividedRead.of(Commands.read(command(arguments)), SLOTS);
+    }
+
+    private void step(int turn, String... lockedKeys) {
+        var operation = Operation.newBuilder();
+        operation.getStepBuilder().getTurnBuilder().setTerm(1).setCounter(turn);
+        Stream.of(lockedKeys).map(ByteString::copyFromUtf8).forEach(operation.getStepBuilder()::addKeys);
+        apply(operation.build().toByteArray());
     }
 
     private void write(Object... arguments) {

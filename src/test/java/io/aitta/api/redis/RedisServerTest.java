@@ -9,6 +9,7 @@ import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.config.RedisSettings;
+import io.aitta.kv.Verdict;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -101,6 +102,28 @@ class RedisServerTest {
         assertThat(client.reply()).isEqualTo("OK");
         assertThat(client.reply()).isEqualTo("2");
         assertThat(client.reply()).isEqualTo("PONG");
+    }
+
+    @Test
+    void aReadWhoseReplyTheCoordinatorHasNotKeptIsRepeatedWithTheReadsBehindIt() throws Exception {
+        var topology = FakeTopology.of(3, "default", 2).toBuilder();
+        topology.getTablesBuilder(0).setSharded(false);
+        var settings = new RedisSettings(true, 0, 1, OptionalInt.empty(), false, false);
+        try (var node = new OpenRedisServer(topology.build(), PortSecurity.NONE, settings, Duration.ofMinutes(2));
+                var redis = node.client()) {
+            // A connection runs several reads at once only after it has seen that their replies are small.
+            IntStream.range(0, 50).forEach(i -> redis.call("GET", "a"));
+            WriteReply lost =
+                    new WriteReply.Done(Verdict.Answered.unlogged(new byte[0]).logged(), 1);
+            node.partitions.onWrite = (partition, operation) ->
+                    node.partitions.writes.size() == 1 ? CompletableFuture.completedFuture(lost) : null;
+
+            RedisNodeFixture.send(redis, "SINTER a b", "SUNION a b", "MSET a 1 b 2");
+            RedisNodeFixture.expect(redis, "[]", "[]", "OK");
+            assertThat(node.partitions.writes)
+                    .extracting(write -> write.operation().getIsRepeatable())
+                    .containsExactly(true, true, true, true, false);
+        }
     }
 
     @Test

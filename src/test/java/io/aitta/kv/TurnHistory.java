@@ -135,6 +135,10 @@ final class TurnHistory {
                 more.set(i);
                 if (completes(more, next)) {
                     return true;
+                } else if (onlyReads(call)) {
+                    // Any order could have had this read here. Trying it later would double the search for each
+                    // concurrent read.
+                    return false;
                 }
             }
         }
@@ -146,6 +150,11 @@ final class TurnHistory {
             }
         }
         return false;
+    }
+
+    private static boolean onlyReads(Call call) {
+        return !call.isWatching
+                && call.commands.stream().allMatch(each -> each.verb == Verb.READ || each.verb == Verb.EXISTS);
     }
 
     private boolean isWaitingForEarlier(Call call, BitSet done) {

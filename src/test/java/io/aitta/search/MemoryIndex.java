@@ -59,7 +59,7 @@ public final class MemoryIndex {
 
     /** A budget without a deadline, and with a gibibyte of heap. */
     public static QueryBudget ampleBudget() {
-        return new QueryBudget(() -> 0, Long.MAX_VALUE, new WorkMemory(Long.MAX_VALUE).claim(), 1 << 30, 64 << 20);
+        return new QueryBudget(() -> 0, Long.MAX_VALUE, bytes -> {}, 1 << 30, 64 << 20);
     }
 
     private static KeySpace keys(MemoryRedis redis, long nowMillis) {

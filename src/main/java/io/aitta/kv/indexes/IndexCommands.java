@@ -6,8 +6,10 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.indexes.DocumentDeletion.Position;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -18,13 +20,12 @@ import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.IndexRows;
 import io.aitta.kv.rows.IndexRows.Kind;
-import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.IndexChange;
 import io.aitta.proto.record.v1.StoredIndex;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -58,8 +59,9 @@ public final class IndexCommands {
     public static void register(Registry registry) {
         add(registry, "ft.create", -2, GROW, IndexCommands::create);
         add(registry, "ft.alter", -5, GROW, IndexCommands::alter);
-        add(registry, "ft.dropindex", -2, SHRINK, call -> drop(call, hasOption(call, "DD")));
-        add(registry, "ft.drop", -2, SHRINK, call -> drop(call, !hasOption(call, "KEEPDOCS")));
+        add(registry, "ft.dropindex", -2, SHRINK, IndexCommands::drop);
+        add(registry, "ft.drop", -2, SHRINK, IndexCommands::drop);
+        add(registry.since(Feature.STEPWISE_DROP), "ft._dropstep", -2, SHRINK, IndexCommands::dropStep);
         add(registry, "ft.aliasadd", 3, GROW, call -> setAlias(call, false));
         add(registry, "ft.aliasupdate", 3, GROW, call -> setAlias(call, true));
         add(registry, "ft.aliasdel", 2, SHRINK, IndexCommands::deleteAlias);
@@ -173,7 +175,12 @@ public final class IndexCommands {
         return bytes;
     }
 
-    private static boolean hasOption(Invocation call, String option) {
+    /** Whether a call of FT.DROPINDEX or FT.DROP asks to delete the documents too. */
+    public static boolean deletesDocuments(Arguments call) {
+        return call.word(0).equals("FT.DROP") ? !hasOption(call, "KEEPDOCS") : hasOption(call, "DD");
+    }
+
+    private static boolean hasOption(Arguments call, String option) {
         if (call.size() > 3) {
             throw call.wrongArity();
         }
@@ -185,46 +192,64 @@ public final class IndexCommands {
         return isGiven;
     }
 
-    private static Action drop(Invocation call, boolean deletesDocuments) {
+    private static Action drop(Invocation call) {
+        boolean deletesDocuments = deletesDocuments(call);
         return keys -> {
             var name = require(keys, call.bytes(1));
-            var rows = new ArrayList<ByteString>();
-            long[] bytes = {storedSize(keys, Kind.INDEX, name)};
-            IndexRows.forEach(keys.rows(), Kind.ALIAS, (alias, row) -> {
-                if (row.getAliasOf().equals(name)) {
-                    rows.add(Kind.ALIAS.row(alias));
-                    bytes[0] += sizeOf(Kind.ALIAS, alias, row);
-                }
-            });
             if (deletesDocuments) {
-                deleteDocuments(
-                        call, keys, SchemaParser.parse(stored(keys, name).getArgumentsList()));
+                new DocumentDeletion(keys, SchemaParser.parse(stored(keys, name).getArgumentsList()), false)
+                        .run(Position.START);
             }
-            addToTotal(keys, -bytes[0]);
-            rows.forEach(row -> delete(keys, row));
-            keys.changeIndex(IndexChange.newBuilder()
-                    .setRow(Kind.INDEX.row(name))
-                    .setLeavesNone(!IndexRows.hasOtherIndex(keys.rows(), name))
-                    .build());
-            return Replies.OK;
+            return dropDefinition(keys, name);
         };
     }
 
-    /** As in Redis, a key that could not be indexed is no document, and stays. */
-    private static void deleteDocuments(Invocation call, KeySpace keys, Schema schema) {
-        var reader = new DocumentReader(schema);
-        for (int bucket = 0; bucket < KeyHash.BUCKETS; bucket++) {
-            var covered = new LinkedHashSet<ByteString>();
-            for (var prefix : schema.prefixes()) {
-                keys.forEachKey(bucket, KeySpan.ofPrefix(prefix), (key, value) -> covered.add(call.hold(key)));
-            }
-            for (var key : covered) {
-                if (reader.read(keys, key, keys.nowMillis(), bytes -> {}) instanceof Source.Values) {
-                    keys.delete(key);
-                }
-            }
-            call.releaseHeld();
+    /**
+     * Aitta's own {@code FT._DROPSTEP index [id bucket key]}: as much of FT.DROPINDEX DD as fits into one write. The reply
+     * has the arguments of the next step, or is OK. The primary keeps no state between steps, so any primary can run the
+     * next one. The last step drops the index, so a client can repeat a drop that was interrupted.
+     */
+    private static Action dropStep(Invocation call) {
+        boolean isFirst = call.size() == 2;
+        if (!isFirst && (call.size() != 5 || call.integer(3) < 0 || call.integer(3) >= KeyHash.BUCKETS)) {
+            throw RedisException.syntax();
         }
+        var start = isFirst ? Position.START : new Position((int) call.integer(3), call.bytes(4));
+        return keys -> {
+            var name = require(keys, call.bytes(1));
+            var index = stored(keys, name);
+            if (!isFirst && index.getId() != call.integer(2)) {
+                throw new RedisException(
+                        "ERR the index was altered or replaced while its documents were being deleted, and was not dropped");
+            }
+            var next = new DocumentDeletion(keys, SchemaParser.parse(index.getArgumentsList()), true).run(start);
+            return next.isEnd()
+                    ? dropDefinition(keys, name)
+                    : Replies.array(
+                            Replies.bulk(name),
+                            Replies.bulk(Long.toString(index.getId())),
+                            Replies.bulk(Integer.toString(next.bucket())),
+                            Replies.bulk(next.from()));
+        };
+    }
+
+    private static RedisReply dropDefinition(KeySpace keys, ByteString name) {
+        var rows = new ArrayList<ByteString>();
+        long[] bytes = {storedSize(keys, Kind.INDEX, name)};
+        IndexRows.forEach(keys.rows(), Kind.ALIAS, (alias, row) -> {
+            if (row.getAliasOf().equals(name)) {
+                rows.add(Kind.ALIAS.row(alias));
+                bytes[0] += sizeOf(Kind.ALIAS, alias, row);
+            }
+        });
+
+        addToTotal(keys, -bytes[0]);
+        rows.forEach(row -> delete(keys, row));
+        keys.changeIndex(IndexChange.newBuilder()
+                .setRow(Kind.INDEX.row(name))
+                .setLeavesNone(!IndexRows.hasOtherIndex(keys.rows(), name))
+                .build());
+        return Replies.OK;
     }
 
     private static Action setAlias(Invocation call, boolean replaces) {

@@ -7,7 +7,7 @@ import org.apache.lucene.index.IndexReader;
 import org.apache.lucene.search.Query;
 
 /**
- * What one query reads: an index and the keys, both as of the same log entry. Valid only while the query runs.
+ * What one query reads: an index and the keys, both as of the same log entry. Valid only while the query runs, or its cursor is open.
  *
  * @param name the name of the index, also if the query has used an alias
  * @param keys read-only. Every hit that passes {@link #liveFilter} exists there, with the contents that were indexed

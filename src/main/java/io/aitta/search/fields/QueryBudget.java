@@ -4,6 +4,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /** The time and the heap that one query may use. A query that exceeds either fails as a whole. Not thread-safe. */
@@ -13,20 +14,22 @@ public final class QueryBudget {
     private static final int STEP_BYTES = 256 << 10;
 
     private final LongSupplier clock;
-    private final WorkMemory.Claim memory;
+
     private final long maxHeapBytes;
     private final int maxReplyBytes;
+    private LongConsumer memory;
+    private long timeoutMillis;
     private long deadlineNanos;
     private long heldBytes;
     private long grantedBytes = STEP_BYTES;
 
     /**
      * @param clock monotonic, in nanoseconds
-     * @param memory the caller closes the claim after the query
+     * @param memory claims further bytes, and may wait for them. The caller releases them after the query
      * @param maxHeapBytes the limit for this query, even if it is the only one
      */
     public QueryBudget(
-            LongSupplier clock, long deadlineNanos, WorkMemory.Claim memory, long maxHeapBytes, int maxReplyBytes) {
+            LongSupplier clock, long deadlineNanos, LongConsumer memory, long maxHeapBytes, int maxReplyBytes) {
         this.clock = clock;
         this.deadlineNanos = deadlineNanos;
         this.memory = memory;
@@ -36,11 +39,36 @@ public final class QueryBudget {
 
     /** Applies the option TIMEOUT, which can only shorten the time. 0 changes nothing. */
     public void limitTo(long millis) {
+        timeoutMillis = millis;
         long now = clock.getAsLong();
         long nanos = TimeUnit.MILLISECONDS.toNanos(millis);
         if (millis > 0 && nanos < deadlineNanos - now) {
             deadlineNanos = now + nanos;
         }
+    }
+
+    /** Drops the claim of a request that is ending. Otherwise a cursor would keep that request and its reply on the heap. */
+    public void pause() {
+        memory = bytes -> {
+            throw new IllegalStateException("a paused query has claimed memory");
+        };
+    }
+
+    /** Takes the deadline and the memory of the request for a cursor's next page. What is held now stays charged to the cursor. */
+    public void continueWith(QueryBudget request) {
+        deadlineNanos = request.deadlineNanos;
+        memory = request.memory;
+        grantedBytes = heldBytes + STEP_BYTES;
+        limitTo(timeoutMillis);
+    }
+
+    public long heldBytes() {
+        return heldBytes;
+    }
+
+    /** The heap for the rows that one sorting or grouping keeps at a time. Two such stages leave half for the reply. */
+    public long windowBytes() {
+        return maxHeapBytes / 4;
     }
 
     public boolean isLate() {
@@ -58,7 +86,7 @@ public final class QueryBudget {
      * Accounts for memory that the query is about to keep.
      *
      * @throws RedisException if the query needs more than any query may have
-     * @throws WorkMemory.Exhausted if other queries hold the memory now
+     * @throws WorkMemory.Exhausted if other queries hold the memory until the deadline
      */
     public void hold(long bytes) {
         heldBytes += bytes;
@@ -68,7 +96,7 @@ public final class QueryBudget {
         }
         if (heldBytes > grantedBytes) {
             long more = heldBytes - grantedBytes + STEP_BYTES;
-            memory.add(more);
+            memory.accept(more);
             grantedBytes += more;
         }
     }

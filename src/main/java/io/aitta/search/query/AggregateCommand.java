@@ -1,7 +1,6 @@
 package io.aitta.search.query;
 
 import com.google.common.base.Ascii;
-import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.RedisReply;
@@ -14,9 +13,9 @@ import io.aitta.search.query.rows.Documents;
 import io.aitta.search.query.rows.Grouper;
 import io.aitta.search.query.rows.Sorter;
 import io.aitta.search.query.rows.Stage;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +36,9 @@ final class AggregateCommand {
     private final QueryBudget budget;
     private final Selection selection;
     private final Matches matches;
+    private final Documents documents;
     private final Columns columns;
+    private final int indexSize;
     private final List<Runnable> steps = new ArrayList<>();
     private final List<Stage> stages = new ArrayList<>();
     private boolean addsScores;
@@ -65,7 +66,9 @@ final class AggregateCommand {
             selection.readScorer(scorer);
         }
         this.matches = selection.select(call.bytes(2));
-        this.columns = new Columns(view.schema(), new Documents(view, budget, selection.dialect()));
+        this.documents = new Documents(view, budget, selection.dialect());
+        this.columns = new Columns(view.schema(), documents);
+        this.indexSize = view.reader().maxDoc();
         buildStages();
     }
 
@@ -176,7 +179,10 @@ final class AggregateCommand {
         sorter = null;
     }
 
-    /** Without SORTBY, rows come nearest first or in the order of their writes. So pages agree between calls. */
+    /**
+     * Without SORTBY, rows come nearest first or in the order of their writes. So pages agree between calls. A cursor stays
+     * in one snapshot, so it can follow the order of the index, which needs no sorting.
+     */
     private void buildStages() {
         Pipeline.addDistances(matches, columns);
         if (addsScores) {
@@ -188,20 +194,27 @@ final class AggregateCommand {
             stages.add(nearestFirst);
         }
         steps.forEach(Runnable::run);
-        if (stages.stream().noneMatch(stage -> stage instanceof Sorter || stage instanceof Grouper)) {
+        if (cursor == null && isStreaming()) {
             sorter();
         }
         endSorter();
     }
 
-    /** @param table the owner of the cursor */
-    RedisReply run(boolean isResp3, Cursors cursors, String table) {
-        var meter = new Results.Meter(budget);
+    private boolean isStreaming() {
+        return stages.stream().noneMatch(stage -> stage instanceof Sorter || stage instanceof Grouper);
+    }
+
+    /** See {@link Searches#run} for the parameters. */
+    RedisReply run(boolean isResp3, Cursors cursors, String table, Supplier<Runnable> retainView) {
         if (cursor != null) {
-            var rows = new ArrayDeque<ByteString>();
-            Pipeline.run(matches, addsScores, stages, row -> rows.add(meter.pack(meter.properties(columns, row))));
-            return cursors.open(table, rows, cursor, budget.maxReplyBytes(), isResp3);
+            long held = budget.heldBytes();
+            long count = isStreaming() ? matches.count() : 0;
+            budget.release(budget.heldBytes() - held);
+            var rows = Pipeline.open(matches.hits(addsScores), count, stages);
+            return cursors.open(
+                    table, new Cursor(rows, columns, documents, budget, indexSize, retainView.get()), cursor, isResp3);
         }
+        var meter = new Results.Meter(budget);
         var results = new Results(isResp3);
         long total = Pipeline.run(matches, addsScores, stages, row -> {
             results.add(Results.PROPERTIES, meter.properties(columns, row));

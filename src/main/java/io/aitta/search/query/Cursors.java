@@ -1,35 +1,28 @@
 package io.aitta.search.query;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.search.fields.QueryBudget;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 
 /**
- * The cursors of a node. A cursor holds the remaining rows of an aggregation that has already run, so its pages show one
- * instant, and it pins neither a snapshot nor index files. Ids are random: after a failover, the new primary reports an
+ * The cursors of a node. A cursor is a position in a snapshot, so its pages show one instant, and its memory does not
+ * grow with its rows. Ids are random: after a failover, the new primary reports an
  * unknown cursor, and never continues another one. Thread-safe.
  */
 final class Cursors {
 
     /** Ids must fit the integers of JavaScript. */
     private static final long MAX_ID = 1L << 53;
-
-    private static final int CURSOR_BYTES = 256;
-    private static final int ROW_BYTES = 64;
-
-    /** A page ends early at this size, since decoding it takes up to twenty times as much heap. */
-    private static final int PAGE_BYTES = 1 << 20;
 
     /** The arguments of WITHCURSOR. The defaults, and the longest idle time, are those of Redis. */
     record Settings(long pageRows, long idleMillis) {
@@ -51,47 +44,17 @@ final class Cursors {
         }
     }
 
-    private static final class Cursor {
-        private final String table;
-        private final Queue<ByteString> rows;
-        private final long total;
-        private final long idleNanos;
-        private final int pageBytes;
-        private long pageRows;
-        private long bytes;
-        private long readNanos;
-
-        Cursor(String table, Queue<ByteString> rows, Settings settings, int maxReplyBytes) {
-            this.table = table;
-            this.rows = rows;
-            this.total = rows.size();
-            this.idleNanos = TimeUnit.MILLISECONDS.toNanos(settings.idleMillis());
-            this.pageBytes = Math.min(PAGE_BYTES, maxReplyBytes);
-            this.pageRows = settings.pageRows();
-            this.bytes =
-                    CURSOR_BYTES + rows.stream().mapToLong(Cursors::heapBytes).sum();
-        }
-
-        List<ByteString> nextPage() {
-            var page = new ArrayList<ByteString>();
-            for (long size = 0; page.size() < pageRows && !rows.isEmpty(); ) {
-                size += rows.element().size();
-                if (size > pageBytes && !page.isEmpty()) {
-                    break;
-                }
-                bytes -= heapBytes(rows.element());
-                page.add(rows.remove());
-            }
-            return page;
-        }
-    }
+    /** @param bytes what the cursor counts toward {@link #usedBytes} */
+    private record Entry(String table, Cursor cursor, Settings settings, long bytes, long readNanos) {}
 
     private final long maxBytes;
     private final LongSupplier clock;
     private final SecureRandom random = new SecureRandom();
-    private final Map<Long, Cursor> cursors = new HashMap<>();
 
-    /** The sum of the bytes of all {@link #cursors}. */
+    /** A cursor is absent while a page is being read, so only one thread uses it. */
+    private final Map<Long, Entry> cursors = new HashMap<>();
+
+    /** The sum of the bytes of all cursors, including those that are being read. */
     private long usedBytes;
 
     Cursors(long maxBytes, LongSupplier clock) {
@@ -99,93 +62,99 @@ final class Cursors {
         this.clock = clock;
     }
 
-    static long heapBytes(ByteString row) {
-        return (long) ROW_BYTES + row.size();
+    /** Returns the first page. The cursor is closed unless more pages follow. */
+    RedisReply open(String table, Cursor cursor, Settings settings, boolean isResp3) {
+        removeIdle();
+        return nextPage(0, new Entry(table, cursor, settings, 0, 0), settings, isResp3);
     }
 
-    /** Returns the first page, and keeps the other rows. Each row is a serialized map of its properties. */
-    RedisReply open(String table, Queue<ByteString> rows, Settings settings, int maxReplyBytes, boolean isResp3) {
-        var cursor = new Cursor(table, rows, settings, maxReplyBytes);
-        var page = cursor.nextPage();
-        return reply(page, cursor.total, rows.isEmpty() ? 0 : add(cursor), isResp3);
+    /** @param pageRows applies to the later pages too; 0 keeps the cursor's page size */
+    RedisReply read(String table, long id, long pageRows, QueryBudget budget, boolean isResp3) {
+        var entry = take(table, id, "Cursor not found, id: " + id);
+        entry.cursor.resume(budget);
+        return nextPage(
+                id,
+                entry,
+                pageRows > 0 ? new Settings(pageRows, entry.settings.idleMillis()) : entry.settings,
+                isResp3);
     }
 
-    private synchronized long add(Cursor cursor) {
-        if (usedBytes + cursor.bytes > maxBytes) {
-            removeIdle();
+    /** @param id 0 for a new cursor */
+    private RedisReply nextPage(long id, Entry entry, Settings settings, boolean isResp3) {
+        long keptId = 0;
+        try {
+            var page = entry.cursor.nextPage(settings.pageRows(), isResp3);
+            keptId = entry.cursor.hasMore() ? keep(id, entry, settings) : 0;
+            return Replies.array(page, Replies.integer(keptId));
+        } finally {
+            if (keptId == 0) {
+                close(entry);
+            }
         }
-        if (cursor.bytes > maxBytes) {
-            throw RedisException.limit("the rows of the cursor need more than " + (maxBytes >> 20)
-                    + " MiB of memory; select fewer documents or fields, or give the node a larger heap");
-        } else if (usedBytes + cursor.bytes > maxBytes) {
+    }
+
+    private synchronized long keep(long id, Entry entry, Settings settings) {
+        long others = usedBytes - entry.bytes;
+        // Rows that are kept ahead only save time, so they leave a third of the memory to further cursors.
+        long bytes = entry.cursor.pause(Math.max(0, maxBytes * 2 / 3 - others) * 3 / 4);
+        if (others + bytes > maxBytes) {
+            bytes = entry.cursor.pause(0);
+        }
+        // An open cursor varies in size from page to page, and must not fail because new ones have filled the memory.
+        long limit = id == 0 ? maxBytes : 2 * maxBytes;
+        if (bytes > limit) {
+            throw RedisException.limit("the cursor needs more than " + (maxBytes >> 20)
+                    + " MiB of memory; use a shorter query or smaller groups, or give the node a larger heap");
+        } else if (others + bytes > limit) {
             throw new RedisException(
                     ErrorReason.OVERLOADED,
                     "TRYAGAIN open cursors hold all their memory; read them to the end, or close them with FT.CURSOR DEL");
         }
-        long id;
-        do {
-            id = random.nextLong(1, MAX_ID);
-        } while (cursors.containsKey(id));
-        keep(id, cursor);
-        return id;
-    }
-
-    private void keep(long id, Cursor cursor) {
-        cursor.readNanos = clock.getAsLong();
-        cursors.put(id, cursor);
-        usedBytes += cursor.bytes;
-    }
-
-    /** @param pageRows applies to the later pages too; 0 keeps the cursor's page size */
-    RedisReply read(String table, long id, long pageRows, boolean isResp3) {
-        List<ByteString> page;
-        Cursor cursor;
-        boolean isFinished;
-        synchronized (this) {
-            cursor = take(table, id, "Cursor not found, id: " + id);
-            cursor.pageRows = pageRows > 0 ? pageRows : cursor.pageRows;
-            page = cursor.nextPage();
-            isFinished = cursor.rows.isEmpty();
-            if (!isFinished) {
-                keep(id, cursor);
-            }
+        long keptId = id;
+        while (keptId == 0 || cursors.containsKey(keptId)) {
+            keptId = random.nextLong(1, MAX_ID);
         }
-        return reply(page, cursor.total, isFinished ? 0 : id, isResp3);
+        cursors.put(keptId, new Entry(entry.table, entry.cursor, settings, bytes, clock.getAsLong()));
+        usedBytes = others + bytes;
+        return keptId;
     }
 
-    synchronized void delete(String table, long id) {
-        take(table, id, "Cursor does not exist");
+    void delete(String table, long id) {
+        close(take(table, id, "Cursor does not exist"));
     }
 
-    private Cursor take(String table, long id, String error) {
-        var cursor = cursors.get(id);
-        if (cursor == null || !cursor.table.equals(table) || isIdle(cursor)) {
+    private synchronized Entry take(String table, long id, String error) {
+        var entry = cursors.get(id);
+        if (entry == null || !entry.table.equals(table) || isIdle(entry)) {
             throw new RedisException(error);
         }
         cursors.remove(id);
-        usedBytes -= cursor.bytes;
-        return cursor;
+        return entry;
     }
 
-    private boolean isIdle(Cursor cursor) {
-        return clock.getAsLong() - cursor.readNanos > cursor.idleNanos;
+    private synchronized List<Entry> takeAll(Predicate<Entry> condition) {
+        var taken = new ArrayList<Entry>();
+        cursors.values().removeIf(entry -> condition.test(entry) && taken.add(entry));
+        return taken;
     }
 
-    synchronized void removeIdle() {
-        cursors.values().removeIf(this::isIdle);
-        usedBytes = cursors.values().stream().mapToLong(cursor -> cursor.bytes).sum();
+    private boolean isIdle(Entry entry) {
+        return clock.getAsLong() - entry.readNanos > TimeUnit.MILLISECONDS.toNanos(entry.settings.idleMillis());
     }
 
-    private static RedisReply reply(List<ByteString> page, long total, long id, boolean isResp3) {
-        var results = new Results(isResp3);
-        for (var row : page) {
-            try {
-                results.add(Results.PROPERTIES, RedisReply.parseFrom(row));
-            } catch (InvalidProtocolBufferException e) {
-                throw new IllegalStateException("A row of a cursor cannot be decoded", e);
-            }
-            results.endResult();
+    void removeIdle() {
+        takeAll(this::isIdle).forEach(this::close);
+    }
+
+    void removeAll() {
+        takeAll(entry -> true).forEach(this::close);
+    }
+
+    /** Closing a reader may delete files, so it is not done under the monitor. */
+    private void close(Entry entry) {
+        synchronized (this) {
+            usedBytes -= entry.bytes;
         }
-        return Replies.array(results.build(total), Replies.integer(id));
+        entry.cursor.close();
     }
 }

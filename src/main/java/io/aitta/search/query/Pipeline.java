@@ -1,15 +1,16 @@
 package io.aitta.search.query;
 
+import io.aitta.search.query.match.Hits;
 import io.aitta.search.query.match.Matches;
 import io.aitta.search.query.rows.Column;
 import io.aitta.search.query.rows.Columns;
 import io.aitta.search.query.rows.Row;
+import io.aitta.search.query.rows.Rows;
 import io.aitta.search.query.rows.Stage;
 import io.aitta.search.query.rows.Value;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Passes the hits of a query through stages. */
 final class Pipeline {
@@ -34,19 +35,45 @@ final class Pipeline {
 
     /** Returns the number of results that the reply reports. */
     static long run(Matches matches, boolean needsScores, List<Stage> stages, Consumer<Row> output) {
-        List<Consumer<Row>> inputs = new ArrayList<>(List.of(output));
-        for (int i = stages.size() - 1; i >= 0; i--) {
-            var stage = stages.get(i);
-            var next = inputs.get(inputs.size() - 1);
-            inputs.add(row -> stage.accept(row, next));
+        var rows = open(matches.hits(needsScores), 0, stages);
+        for (Row row; (row = rows.next()) != null; ) {
+            output.accept(row);
         }
-        Collections.reverse(inputs);
-        var first = inputs.get(0);
-        long total = matches.forEach(needsScores, hit -> first.accept(new Row(hit)));
-        for (int i = 0; i < stages.size(); i++) {
-            stages.get(i).finish(inputs.get(i + 1));
-            total = stages.get(i).total(total);
+        return rows.total();
+    }
+
+    /** @param knownHits the number of hits, if the total is needed before all have been read; otherwise 0 */
+    static Rows open(Hits hits, long knownHits, List<Stage> stages) {
+        Rows rows = new Rows() {
+            private long count;
+
+            @Override
+            public @Nullable Row next() {
+                var hit = hits.next();
+                if (hit == null) {
+                    return null;
+                }
+                count++;
+                return new Row(hit);
+            }
+
+            @Override
+            public void rewind() {
+                count = 0;
+                hits.rewind();
+            }
+
+            @Override
+            public long total() {
+                return Math.max(knownHits, count);
+            }
+
+            @Override
+            public void shrinkTo(long bytes) {}
+        };
+        for (var stage : stages) {
+            rows = stage.over(rows);
         }
-        return total;
+        return rows;
     }
 }

@@ -1,6 +1,5 @@
 package io.aitta.search.query;
 
-import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.v1.ErrorReason;
@@ -109,13 +108,8 @@ final class Results {
             return map.build();
         }
 
-        /** Serializes the only part that has been charged, which then takes less memory and is in no reply yet. */
-        ByteString pack(RedisReply part) {
-            var packed = part.toByteString();
-            budget.hold(Cursors.heapBytes(packed) - heldBytes);
-            heldBytes = 0;
-            replyBytes = 0;
-            return packed;
+        long heldBytes() {
+            return heldBytes;
         }
     }
 }

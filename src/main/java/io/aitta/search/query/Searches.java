@@ -9,6 +9,7 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.search.fields.IndexView;
 import io.aitta.search.fields.QueryBudget;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * Runs the queries of a node on the caller's thread. Thread-safe. Methods throw {@link RedisException} for an error
@@ -19,7 +20,7 @@ public final class Searches {
     private final Cursors cursors;
 
     /**
-     * @param cursorBytes the heap for the rows of all open cursors
+     * @param cursorBytes the heap for all open cursors
      * @param clock monotonic, in nanoseconds
      */
     public Searches(long cursorBytes, LongSupplier clock) {
@@ -30,17 +31,28 @@ public final class Searches {
      * Runs FT.SEARCH, FT.AGGREGATE or FT.TAGVALS.
      *
      * @param table identifies the index's table. A cursor can be read only through the same table
+     * @param retainView keeps the view valid for a cursor, until the action that it returns is run
      */
-    public RedisReply run(Arguments call, IndexView view, boolean isResp3, QueryBudget budget, String table) {
+    public RedisReply run(
+            Arguments call,
+            IndexView view,
+            boolean isResp3,
+            QueryBudget budget,
+            String table,
+            Supplier<Runnable> retainView) {
         if (call.size() < 3) {
             throw call.wrongArity();
         }
+        return withRedisErrors(() -> switch (call.word(0)) {
+            case "FT.SEARCH" -> new SearchCommand(call, view, budget).run(isResp3);
+            case "FT.TAGVALS" -> new TagValues(view, budget).run(call.text(2));
+            default -> new AggregateCommand(call, view, budget).run(isResp3, cursors, table, retainView);
+        });
+    }
+
+    private static RedisReply withRedisErrors(Supplier<RedisReply> query) {
         try {
-            return switch (call.word(0)) {
-                case "FT.SEARCH" -> new SearchCommand(call, view, budget).run(isResp3);
-                case "FT.TAGVALS" -> new TagValues(view, budget).run(call.text(2));
-                default -> new AggregateCommand(call, view, budget).run(isResp3, cursors, table);
-            };
+            return query.get();
         } catch (JsonException.Limit e) {
             throw RedisException.limit(e.getMessage());
         } catch (JsonException e) {
@@ -48,8 +60,8 @@ public final class Searches {
         }
     }
 
-    /** Runs {@code FT.CURSOR READ index id [COUNT rows]} or {@code FT.CURSOR DEL index id}. It reads no index. */
-    public RedisReply cursor(Arguments call, boolean isResp3, String table) {
+    /** Runs {@code FT.CURSOR READ index id [COUNT rows]} or {@code FT.CURSOR DEL index id}. */
+    public RedisReply cursor(Arguments call, boolean isResp3, QueryBudget budget, String table) {
         if (call.size() < 4) {
             throw call.wrongArity();
         }
@@ -64,13 +76,17 @@ public final class Searches {
             throw RedisException.syntax();
         }
         if (reads) {
-            return cursors.read(table, id, rows, isResp3);
+            return withRedisErrors(() -> cursors.read(table, id, rows, budget, isResp3));
         }
         cursors.delete(table, id);
         return Replies.OK;
     }
 
-    /** Frees the memory of the cursors whose MAXIDLE has passed. Call it every few seconds. */
+    public void closeCursors() {
+        cursors.removeAll();
+    }
+
+    /** Closes the cursors whose MAXIDLE has passed. Call it every few seconds. */
     public void removeIdleCursors() {
         cursors.removeIdle();
     }

@@ -26,11 +26,6 @@ import org.jspecify.annotations.Nullable;
 /** The options that decide which documents a command selects. FT.SEARCH and FT.AGGREGATE share them. */
 final class Selection {
 
-    /** A byte of a query takes at most this much heap while it is parsed, up to the limit on the number of tokens. */
-    private static final int PARSING_FACTOR = 128;
-
-    private static final int MAX_PARSING_BYTES = 32 << 20;
-
     /** The heap size of a parameter or a key in the query's maps and sets, without its bytes. */
     private static final int ENTRY_BYTES = 128;
 
@@ -161,7 +156,7 @@ final class Selection {
 
     /** Parses the query. Must be called after all options have been read. */
     Matches select(ByteString query) {
-        budget.hold(Math.min(MAX_PARSING_BYTES, (long) PARSING_FACTOR * query.size()) + 4L * query.size());
+        budget.hold(4L * query.size());
         var context = new QueryContext(schema, dialect, parameters, textFields, stopWords, stems, budget::hold);
         var root = QueryParser.parse(query, context);
         if (root instanceof Node.Nearest nearest) {

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /** A command on an index, from its arrival at the primary to its one response. Thread-safe. */
 final class PendingSearch {
@@ -48,6 +49,15 @@ final class PendingSearch {
 
     boolean isCursor() {
         return call.word(0).equals("FT.CURSOR");
+    }
+
+    /** The options are parsed later, so a value that looks like the option counts too. */
+    boolean mayOpenCursor() {
+        String option = "WITHCURSOR";
+        return call.word(0).equals("FT.AGGREGATE")
+                && IntStream.range(3, call.size())
+                        .anyMatch(i -> call.bytes(i).size() == option.length()
+                                && call.word(i).equals(option));
     }
 
     boolean isDone() {

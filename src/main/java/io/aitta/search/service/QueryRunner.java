@@ -18,6 +18,7 @@ import io.aitta.search.lucene.LuceneDocuments;
 import io.aitta.search.query.Searches;
 import java.io.IOException;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.apache.lucene.index.IndexReader;
 import org.slf4j.Logger;
@@ -32,6 +33,13 @@ final class QueryRunner {
     private record Input(
             PartitionId partition, Definition definition, IndexInfo info, IndexReader reader, SharedSnapshot snapshot) {
 
+        /** Takes further references for a cursor, and returns the action that releases them. */
+        Runnable retain() {
+            reader.incRef();
+            snapshot.retain();
+            return this::release;
+        }
+
         void release() {
             snapshot.close();
             try {
@@ -40,6 +48,10 @@ final class QueryRunner {
                 LOG.warn("A reader of a search index of {} was not closed cleanly", partition, failure);
             }
         }
+    }
+
+    private interface Work {
+        RedisReply run(QueryBudget budget) throws IOException;
     }
 
     private final SearchResources node;
@@ -52,19 +64,18 @@ final class QueryRunner {
         searches = new Searches(node.cursorBytes(), clock);
     }
 
-    /** Runs FT.CURSOR, which needs no index: the rows of a cursor were collected when it was opened. */
+    /** Runs FT.CURSOR, which needs no indexer. A cursor that fails is closed, so a rerouted request finds no cursor. */
     void continueCursor(PendingSearch search, PartitionId partition) {
+        Work page = budget -> searches.cursor(search.call, search.query.isResp3(), budget, partition.encoded());
         try {
-            node.queryThreads().execute(() -> {
-                try {
-                    search.answer(searches.cursor(search.call, search.query.isResp3(), partition.encoded()));
-                } catch (RedisException error) {
-                    search.fail(error);
-                }
-            });
+            node.queryThreads().execute(() -> run(search, partition, page, () -> false, () -> {}));
         } catch (RejectedExecutionException stopped) {
             search.reject(ErrorReason.STOPPING, "the node is stopping");
         }
+    }
+
+    void closeCursors() {
+        searches.closeCursors();
     }
 
     void removeIdleCursors() {
@@ -85,18 +96,28 @@ final class QueryRunner {
         var reader = index.documents().acquireReader();
         var input = new Input(partition, index.definition(), IndexInfo.of(index, 0), reader, snapshot.retain());
         try {
-            node.queryThreads().execute(() -> run(search, input, onSuspicion));
+            node.queryThreads().execute(() -> {
+                try {
+                    run(search, partition, budget -> reply(search, input, budget), snapshot::isIntact, onSuspicion);
+                } finally {
+                    input.release();
+                }
+            });
         } catch (RejectedExecutionException stopped) {
             input.release();
             search.reject(ErrorReason.STOPPING, "the node is stopping");
         }
     }
 
-    private void run(PendingSearch search, Input input, Runnable onSuspicion) {
-        try (var memory = node.queryMemory().claim()) {
+    private void run(
+            PendingSearch search, PartitionId partition, Work work, BooleanSupplier isIntact, Runnable onSuspicion) {
+        try (var memory =
+                node.queryMemory().claim(() -> search.isDone() || clock.getAsLong() - search.deadlineNanos >= 0)) {
             if (!search.isDone()) {
                 search.delayedBy("the query took too long");
-                search.answer(reply(search, input, memory));
+                int replyBytes = search.query.maxReplyBytes();
+                search.answer(work.run(new QueryBudget(
+                        clock, search.deadlineNanos, memory::add, node.queryBytes(replyBytes), replyBytes)));
             }
         } catch (RedisException error) {
             search.fail(error);
@@ -105,30 +126,27 @@ final class QueryRunner {
         } catch (WorkMemory.Exhausted busy) {
             search.reject(ErrorReason.OVERLOADED, "other searches are using the node's memory; try again later");
         } catch (RowReader.Failure failure) {
-            if (input.snapshot().isIntact()) {
+            if (isIntact.getAsBoolean()) {
                 search.reject(ErrorReason.NO_PRIMARY, "the store could not be read: " + failure.getMessage());
             } else {
                 search.reroute();
             }
         } catch (IOException | RuntimeException | InternalError | StackOverflowError failure) {
-            LOG.warn("A search in {} failed", input.partition(), failure);
+            LOG.warn("A search in {} failed", partition, failure);
             onSuspicion.run();
             search.reject(ErrorReason.INTERNAL, "the search failed: " + failure);
-        } finally {
-            input.release();
         }
     }
 
-    private RedisReply reply(PendingSearch search, Input input, WorkMemory.Claim memory) throws IOException {
-        var budget =
-                new QueryBudget(clock, search.deadlineNanos, memory, node.queryBytes(), search.query.maxReplyBytes());
+    private RedisReply reply(PendingSearch search, Input input, QueryBudget budget) throws IOException {
         var snapshot = input.snapshot();
         // The budget has the deadline, and fails the query with Redis's error.
         var time = new TimeLimit(Long.MAX_VALUE, () -> {
             budget.checkTime();
             return 0;
         });
-        var rows = MeteredRows.ofRead(snapshot.rows(), SlotRange.ALL, time, memory);
+        // The budget counts each document while it is in memory. This claim would add up all that were ever read.
+        var rows = MeteredRows.ofRead(snapshot.rows(), SlotRange.ALL, time, new WorkMemory(Long.MAX_VALUE).claim());
         var view = new IndexView(
                 input.definition().name().toStringUtf8(),
                 input.definition().schema(),
@@ -143,6 +161,7 @@ final class QueryRunner {
                 view,
                 search.query.isResp3(),
                 budget,
-                input.partition().encoded());
+                input.partition().encoded(),
+                input::retain);
     }
 }

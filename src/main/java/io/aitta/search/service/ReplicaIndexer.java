@@ -5,6 +5,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.IndexFollower;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.IndexesReport;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.search.indexer.Demand;
 import io.aitta.search.indexer.Index;
 import io.aitta.search.indexer.Indexer;
@@ -12,6 +13,8 @@ import io.aitta.search.indexer.Indexer.Next;
 import io.aitta.search.indexer.Probation;
 import io.aitta.search.lucene.LuceneDocuments;
 import io.aitta.search.lucene.LuceneFiles;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.StoreException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -138,13 +141,29 @@ final class ReplicaIndexer implements IndexFollower {
             steps.runWithin(Duration.ofNanos(resumeNanos - replica.nowNanos()));
         } else {
             // The searches have arrived before the snapshot is taken, so it has every write that they must see.
-            try (var view = new SharedSnapshot(replica)) {
+            try (var view = new SharedSnapshot(replica, openSnapshot())) {
                 stepUnlessSuspended(view);
             } catch (RuntimeException | VirtualMachineError | LinkageError | AssertionError failure) {
                 // The JVM reports a failed read of a mapped file as an InternalError.
                 onFailure(failure);
             }
         }
+    }
+
+    private ReplicaStore.Snapshot openSnapshot() {
+        if (waiting.stream().anyMatch(PendingSearch::mayOpenCursor)) {
+            try {
+                return replica.store().lastingSnapshot();
+            } catch (StoreException failure) {
+                // Other searches work while the store cannot be written.
+                waiting.stream()
+                        .filter(PendingSearch::mayOpenCursor)
+                        .forEach(search -> search.reject(
+                                ErrorReason.NO_PRIMARY, "no cursor can be opened: " + failure.getMessage()));
+                waiting.removeIf(PendingSearch::isDone);
+            }
+        }
+        return replica.store().snapshot();
     }
 
     private void stepUnlessSuspended(SharedSnapshot view) {

@@ -26,7 +26,7 @@ record SearchResources(
         HeapPool pendingMemory,
         HeapPool definitionMemory,
         IndexingMemory indexingMemory,
-        WorkMemory queryMemory,
+        QueryMemory queryMemory,
         ScheduledExecutorService indexerThreads,
         ExecutorService queryThreads) {
 
@@ -36,7 +36,7 @@ record SearchResources(
     /** Lucene gains little from a larger write buffer. */
     private static final long MAX_BUFFER_BYTES = 64 << 20;
 
-    static SearchResources of(long heapBytes) {
+    static SearchResources of(long heapBytes, WorkMemory largeReads) {
         int cores = Runtime.getRuntime().availableProcessors();
         long wholeHeap = HeapShare.heapBytes();
         int indexerCount = (int) Math.max(2, Math.min(cores / 2, wholeHeap / HEAP_PER_INDEXER));
@@ -55,7 +55,7 @@ record SearchResources(
                 new HeapPool(heapBytes / 8),
                 new HeapPool(wholeHeap / 8),
                 new IndexingMemory(Math.min(MAX_BUFFER_BYTES, heapBytes / 4), heapBytes / indexerCount, wholeHeap / 2),
-                new WorkMemory(heapBytes / 4),
+                new QueryMemory(heapBytes / 4, largeReads),
                 indexers,
                 queries);
     }
@@ -64,9 +64,9 @@ record SearchResources(
         return new ThreadFactoryBuilder().setNameFormat(format).setDaemon(true).build();
     }
 
-    /** The most that one query may hold. */
-    long queryBytes() {
-        return heapBytes / 4;
+    /** The most that one query may hold: the largest reply, and half as much for its work. 96 MiB in a heap of 1 GiB. */
+    long queryBytes(int maxReplyBytes) {
+        return Math.max(heapBytes, maxReplyBytes) * 3 / 2;
     }
 
     long cursorBytes() {

@@ -71,7 +71,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
         this.store = store;
         this.borrowHeap = borrowHeap;
         var heap = replicas.resources().heap();
-        resources = SearchResources.of(heap.limitBytes(HeapShare.SEARCH));
+        resources = SearchResources.of(heap.limitBytes(HeapShare.SEARCH), store.workMemory());
         heap.measure(HeapShare.SEARCH, resources.heapBytes(), resources::usedBytes);
         for (String name : Optional.ofNullable(directory.toFile().list()).orElse(new String[0])) {
             try {
@@ -228,6 +228,9 @@ public final class SearchService implements BulkReader, AutoCloseable {
         if (!resources.indexerThreads().awaitTermination(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 || !resources.queryThreads().awaitTermination(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
             LOG.warn("The search indexes in {} are still busy while the node stops", directory);
+        }
+        synchronized (this) {
+            Optional.ofNullable(queries).ifPresent(QueryRunner::closeCursors);
         }
     }
 }

@@ -4,13 +4,15 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.raft.Entry;
 import io.aitta.search.indexer.ReplicaView;
 import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The snapshot of one step of an indexer. The step and each of its searches close it once. Thread-safe. */
+/** The snapshot of one step of an indexer. The step and each of its searches and cursors close it once. Thread-safe. */
 final class SharedSnapshot implements ReplicaView, AutoCloseable {
 
     private static final int PAGE_BYTES = 1 << 20;
@@ -20,9 +22,9 @@ final class SharedSnapshot implements ReplicaView, AutoCloseable {
     private final long nowMillis;
     private final AtomicInteger users = new AtomicInteger(1);
 
-    SharedSnapshot(LocalReplica replica) {
+    SharedSnapshot(LocalReplica replica, ReplicaStore.Snapshot snapshot) {
         this.replica = replica;
-        snapshot = replica.store().snapshot();
+        this.snapshot = snapshot;
         nowMillis = replica.nowMillis();
     }
 

@@ -199,10 +199,12 @@ class CachedRows {
         }
     }
 
-    private synchronized void freeze() {
+    /** Returns the apply state that RocksDB has once the frozen rows are written. */
+    private synchronized ApplyStateRecord freeze() {
         if (!state.active.isEmpty()) {
             state = new State(DirtyRows.none(applyState()), state.active, state.generation + 1, state.epoch);
         }
+        return applyState();
     }
 
     private void writeFrozen() throws RocksDBException {
@@ -283,6 +285,21 @@ class CachedRows {
                 return new PinnedRows(engine, at.active.applyState(), options, () -> reader(at, options), isIntact);
             }
             engine.db().releaseSnapshot(snapshot);
+        }
+    }
+
+    /** Writes the dirty rows back, and opens a snapshot that reads only RocksDB. Called inside the guard. */
+    final ReplicaStore.Snapshot openLastingSnapshot(BooleanSupplier isIntact) throws RocksDBException {
+        writing.lock();
+        try {
+            writeFrozen();
+            var stored = freeze();
+            writeFrozen();
+            var options = new ReadOptions().setSnapshot(engine.db().getSnapshot());
+            return new PinnedRows(
+                    engine, stored, options, () -> new RocksRows(engine, options, stored.getDataId()), isIntact);
+        } finally {
+            writing.unlock();
         }
     }
 

@@ -136,6 +136,14 @@ public interface ReplicaStore {
     }
 
     /**
+     * Like {@link #snapshot}, but keeps no rows on the heap, so it may stay open for long. Its readers may be passed from
+     * thread to thread. Opening it writes the cached rows back, as for a {@link #view}.
+     */
+    default Snapshot lastingSnapshot() {
+        return snapshot();
+    }
+
+    /**
      * The approximate size of a snapshot in bytes. No rows are read for this, so removed ones count until they are
      * compacted.
      */

@@ -289,6 +289,14 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
+    public Snapshot lastingSnapshot() {
+        return withReadLock("take a snapshot", () -> {
+            long stamp = rows.tryOptimisticRead();
+            return cached.openLastingSnapshot(() -> rows.validate(stamp));
+        });
+    }
+
+    @Override
     public View view() {
         return withReadLock("begin a view", () -> store.viewOf(snapshot(false)));
     }

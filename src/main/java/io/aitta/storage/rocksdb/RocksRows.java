@@ -13,8 +13,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.RocksIterator;
 
 /**
- * Reads the rows of one data id, and reports the durations to {@link DiskLatency}. Must only be used by the thread that has
- * created it, and while the read options are open.
+ * Reads the rows of one data id, and reports the durations to {@link DiskLatency}. Must only be used by one thread at
+ * a time, and while the read options are open.
  */
 final class RocksRows implements RowReader {
 

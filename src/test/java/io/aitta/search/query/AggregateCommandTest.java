@@ -2,6 +2,7 @@ package io.aitta.search.query;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.search.fields.QueryBudget;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -89,11 +90,12 @@ class AggregateCommandTest {
     }
 
     @Test
-    void aCursorShowsTheRowsOfItsFirstInstant() {
+    void aCursorReturnsPagesOfTheRequestedSizes() {
         var fixture = sales();
-        var first = (List<?>) fixture.aggregate("@amount:[1 5]", "LOAD 1 @amount WITHCURSOR COUNT 2");
+        var first =
+                (List<?>) fixture.aggregate("@amount:[1 5]", "LOAD 1 @amount SORTBY 2 @amount DESC WITHCURSOR COUNT 2");
         assertThat(first.get(0)).hasToString("[5, [amount, 5], [amount, 4]]");
-        fixture.write("DEL", "s3");
+
         Object id = first.get(1);
         assertThat(fixture.cursor("READ", "index", id, "COUNT", 1)).hasToString("[[5, [amount, 3]], " + id + "]");
         assertThat(fixture.cursor("READ", "index", id, "COUNT", 9)).hasToString("[[5, [amount, 2], [amount, 1]], 0]");
@@ -112,17 +114,31 @@ class AggregateCommandTest {
         fixture.table = "default";
         assertThat(fixture.cursor("DEL", "index", kept)).isEqualTo("OK");
         assertThat(fixture.cursor("DEL", "index", kept)).isEqualTo("-Cursor does not exist");
+        assertThat(fixture.retainedViews).isOne();
+        fixture.searches.removeIdleCursors();
+        assertThat(fixture.retainedViews).isZero();
+    }
+
+    @Test
+    void aCursorThatFailsIsClosedSoThatNoRetrySkipsRows() {
+        var fixture = sales();
+        Object id = ((List<?>) fixture.aggregate("*", "WITHCURSOR COUNT 1")).get(1);
+        fixture.budgets = () -> new QueryBudget(() -> 0, 0, bytes -> {}, 1 << 20, 1 << 20);
+        assertThat(fixture.cursor("READ", "index", id)).isEqualTo("-Timeout limit was reached");
+        assertThat(fixture.cursor("READ", "index", id)).isEqualTo("-Cursor not found, id: " + id);
+        assertThat(fixture.retainedViews).isZero();
     }
 
     @Test
     void cursorsShareALimitOnTheirMemory() {
         var fixture = sales();
-        fixture.searches = new Searches(1500, () -> fixture.nanos);
+        fixture.searches = new Searches(Cursor.BASE_BYTES * 3 / 2, () -> fixture.nanos);
         assertThat(fixture.aggregate("*", "WITHCURSOR COUNT 1")).isInstanceOf(List.class);
         assertThat(fixture.aggregate("*", "WITHCURSOR COUNT 1")).asString().startsWith("-TRYAGAIN open cursors");
-        assertThat(fixture.aggregate("*", "LOAD * WITHCURSOR COUNT 1"))
+        assertThat(fixture.aggregate("*" + " ".repeat(10_000), "WITHCURSOR COUNT 1"))
                 .asString()
-                .contains("the rows of the cursor need");
+                .contains("the cursor needs more than");
+        assertThat(fixture.retainedViews).isOne();
         fixture.nanos += TimeUnit.MINUTES.toNanos(6);
         assertThat(fixture.aggregate("*", "WITHCURSOR COUNT 1")).isInstanceOf(List.class);
     }

@@ -2,9 +2,9 @@ package io.aitta.search.query;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.kv.space.WorkMemory;
 import io.aitta.search.MemoryIndex;
 import io.aitta.search.fields.QueryBudget;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
@@ -14,6 +14,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A query at a limit is an error, and never has a part of its result. */
 class QueryLimitsTest {
@@ -23,6 +25,7 @@ class QueryLimitsTest {
 
     static {
         INDEX.documentsPerSegment = 150;
+        INDEX.searches = new Searches(Cursor.BASE_BYTES + (24 << 10), () -> 0);
         for (int i = 0; i < DOCUMENTS; i++) {
             INDEX.write("HSET", "k" + i, "text", "common word" + i, "tag", "t" + i, "n", i, "v", new float[] {i});
         }
@@ -34,8 +37,7 @@ class QueryLimitsTest {
     }
 
     private static void limit(Supplier<LongSupplier> clocks, long deadline, long heapBytes, int replyBytes) {
-        INDEX.budgets = () ->
-                new QueryBudget(clocks.get(), deadline, new WorkMemory(Long.MAX_VALUE).claim(), heapBytes, replyBytes);
+        INDEX.budgets = () -> new QueryBudget(clocks.get(), deadline, bytes -> {}, heapBytes, replyBytes);
     }
 
     private static String joined(int count, String separator, IntFunction<String> part) {
@@ -77,7 +79,7 @@ class QueryLimitsTest {
                 .hasToString("[1, [n, 400]]");
         assertThat(List.of(
                         INDEX.search("*", "LIMIT 0 400"),
-                        INDEX.aggregate("*", "GROUPBY 1 @tag LIMIT 0 1"),
+                        INDEX.aggregate("*", "GROUPBY 0 REDUCE TOLIST 1 @tag REDUCE TOLIST 1 @text LIMIT 0 0"),
                         INDEX.aggregate("*", "APPLY @text AS x" + " APPLY format('%s%s',@x,@x) AS x".repeat(60))))
                 .allSatisfy(reply -> assertThat(reply).asString().startsWith("-ERR the query needs more than"));
     }
@@ -94,10 +96,60 @@ class QueryLimitsTest {
         assertThat(rows + ((List<?>) page.get(0)).size() - 1).isEqualTo(DOCUMENTS);
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "LOAD *",
+                "LOAD 1 @__key APPLY @n%3 AS m FILTER @m",
+                "LOAD 1 @__key LIMIT 7 380",
+                "ADDSCORES APPLY @n%7 AS m SORTBY 2 @m DESC MAX 1000",
+                "SORTBY 1 @tag LIMIT 5 390 FILTER @n%5 APPLY @n%2 AS m SORTBY 1 @m MAX 1000",
+                "GROUPBY 1 @tag REDUCE SUM 1 @n AS s FILTER @s>9 SORTBY 2 @s DESC MAX 1000",
+                "APPLY @n%90 AS m GROUPBY 1 @m REDUCE TOLIST 1 @tag REDUCE FIRST_VALUE 4 @tag BY @n DESC"
+            })
+    void aCursorReturnsFarMoreRowsThanFitIntoMemory(String steps) {
+        var reply = (List<?>) INDEX.aggregate("common", steps);
+        var expected = reply.subList(1, reply.size());
+        limit(() -> () -> 0, 1, 96 << 10, 1 << 20);
+        var rows = new ArrayList<Object>();
+        var page = (List<?>) INDEX.aggregate("common", steps + " WITHCURSOR COUNT 13");
+        while (true) {
+            ((List<?>) page.get(0)).stream().skip(1).forEach(rows::add);
+            if (page.get(1).equals(0L)) {
+                break;
+            }
+            page = (List<?>) INDEX.cursor("READ", "index", page.get(1));
+        }
+        assertThat(rows).containsExactlyInAnyOrderElementsOf(expected);
+        if (steps.contains("BY")) {
+            assertThat(rows).isEqualTo(expected);
+        }
+        assertThat(INDEX.retainedViews).isZero();
+    }
+
+    @Test
+    void deepPagesAndTheTopOfManyGroupsNeedLittleMemory() {
+        Supplier<List<Object>> replies = () -> List.of(
+                INDEX.search("*", "SORTBY n DESC LIMIT 385 10"),
+                INDEX.search("common", "WITHSCORES LIMIT 395 10"),
+                INDEX.search("*", "LIMIT 500 10"),
+                INDEX.aggregate("*", "GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 2 @c DESC"));
+        var expected = replies.get();
+        limit(() -> () -> 0, 1, 64 << 10, 1 << 20);
+        assertThat(replies.get()).isEqualTo(expected).hasOnlyElementsOfType(List.class);
+    }
+
+    @Test
+    void aFilterPaysForItsIdsAndNotForTheirCharacters() {
+        limit(() -> () -> 0, 1, 1 << 20, 1 << 20);
+        assertThat(INDEX.keys("@tag:{t7|" + joined(1000, "|", i -> "u".repeat(32) + i) + "}"))
+                .containsExactly("k7");
+    }
+
     @Test
     void thePathsOfAQueryCountTowardItsMemory() {
         var json = new SearchFixture("ON JSON SCHEMA $.n AS n NUMERIC").write("JSON.SET", "k", "$", "{\"n\":1}");
-        json.budgets = () -> new QueryBudget(() -> 0, 1, new WorkMemory(Long.MAX_VALUE).claim(), 1 << 20, 1 << 20);
+        json.budgets = () -> new QueryBudget(() -> 0, 1, bytes -> {}, 1 << 20, 1 << 20);
         assertThat(json.search("*", "RETURN 100 " + joined(100, " ", i -> "$.n" + i + ".a".repeat(1000))))
                 .asString()
                 .startsWith("-ERR the query needs more than");

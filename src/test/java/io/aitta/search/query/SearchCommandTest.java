@@ -216,11 +216,11 @@ class SearchCommandTest {
 
         fixture.write("HSET", "a", "t", "x".repeat(2_000));
         var memory = new WorkMemory(Long.MAX_VALUE).claim();
-        fixture.budgets = () -> new QueryBudget(() -> 0, 1, memory, 1 << 20, 1_000);
+        fixture.budgets = () -> new QueryBudget(() -> 0, 1, memory::add, 1 << 20, 1_000);
         assertThat(fixture.tagValues("t")).asString().contains("exceeds maximum allowed size");
-        fixture.budgets = () -> new QueryBudget(() -> 0, 1, memory, 1_000, 1 << 20);
+        fixture.budgets = () -> new QueryBudget(() -> 0, 1, memory::add, 1_000, 1 << 20);
         assertThat(fixture.tagValues("t")).asString().contains("the query needs more than");
-        fixture.budgets = () -> new QueryBudget(() -> 0, 0, memory, 1 << 20, 1 << 20);
+        fixture.budgets = () -> new QueryBudget(() -> 0, 0, memory::add, 1 << 20, 1 << 20);
         assertThat(fixture.tagValues("t")).isEqualTo("-Timeout limit was reached");
     }
 

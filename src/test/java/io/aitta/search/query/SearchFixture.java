@@ -28,6 +28,7 @@ final class SearchFixture {
     long nanos;
     Searches searches = new Searches(1 << 20, () -> nanos);
     Supplier<QueryBudget> budgets = MemoryIndex::ampleBudget;
+    int retainedViews;
     boolean isResp3;
     String table = "default";
     int documentsPerSegment = 3;
@@ -76,7 +77,7 @@ final class SearchFixture {
     Object cursor(Object... words) {
         var all = new ArrayList<Object>(List.of("FT.CURSOR"));
         all.addAll(List.of(words));
-        return plain(() -> searches.cursor(arguments(all), isResp3, table));
+        return plain(() -> searches.cursor(arguments(all), isResp3, budgets.get(), table));
     }
 
     private Object call(String command, String query, String options, Object... more) {
@@ -90,7 +91,10 @@ final class SearchFixture {
         if (view == null) {
             view = MemoryIndex.of("index", schema, redis, documentsPerSegment);
         }
-        return searches.run(arguments(words), view, isResp3, budgets.get(), table);
+        return searches.run(arguments(words), view, isResp3, budgets.get(), table, () -> {
+            retainedViews++;
+            return () -> retainedViews--;
+        });
     }
 
     private static Arguments arguments(List<Object> words) {

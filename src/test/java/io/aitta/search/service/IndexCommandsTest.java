@@ -155,6 +155,28 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
+    void droppingWithDocumentsTakesAsManyWritesAsItNeeds() {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        client.call("EVAL", "for i = 1, 900 do redis.call('HSET', ARGV[1] .. i, 'n', i) end", "0", "k".repeat(900));
+        assertThat(call("FT._DROPSTEP i")).as("an interrupted drop").isInstanceOf(List.class);
+        expect(send(client, "FT.DROPINDEX i DD", "HSET later n 1", "DBSIZE", "FT._LIST"), "OK", "1", "1", "[]");
+    }
+
+    @Test
+    void aCursorShowsTheDocumentsOfItsFirstInstant() {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        var keys = List.of("a", "b", "c");
+        keys.forEach(key -> call("HSET " + key + " n 1 state old"));
+        var first = (List<?>) call("FT.AGGREGATE i * LOAD 1 @state withcursor COUNT 1");
+        keys.forEach(key -> call("DEL " + key));
+        call("HSET c n 1 state new");
+        call("FT.ALTER i SCHEMA ADD state TAG");
+        assertThat(info("i", "num_docs")).isEqualTo(1L);
+        assertThat(call("FT.CURSOR READ i " + first.get(1) + " COUNT 9"))
+                .hasToString("[[3, [state, old], [state, old]], 0]");
+    }
+
+    @Test
     void definitionsAreNotKeysButFlushingDeletesThem() {
         for (int round = 0; round < 20; round++) {
             assertThat(call("FT.CREATE i SCHEMA t TAG")).isEqualTo("OK");

@@ -80,6 +80,8 @@ public final class CommandTable {
 
         // Search. A search is exclusive, so that it sees the earlier writes of its connection.
         add("ft.create", -2, Right.WRITE, Keys.NONE, SearchCommands::create);
+        addExclusive("ft.drop", -2, Right.WRITE, Keys.NONE, SearchCommands::drop);
+        addExclusive("ft.dropindex", -2, Right.WRITE, Keys.NONE, SearchCommands::drop);
         addExclusive("ft.aggregate", -3, Right.READ, Keys.NONE, SearchCommands::search);
         addExclusive("ft.cursor", -4, Right.READ, Keys.NONE, SearchCommands::search);
         addExclusive("ft.info", 2, Right.READ, Keys.NONE, SearchCommands::search);

@@ -7,12 +7,14 @@ import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.Step;
+import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.indexes.IndexCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -30,6 +32,24 @@ final class SearchCommands {
             throw new RedisException(IndexCommands.ONE_PARTITION);
         }
         return CommandPlanner.plan(request, DataCommands.named("ft.create"));
+    }
+
+    /** FT.DROPINDEX and FT.DROP. Documents are deleted by a series of writes, each of which has its own deadline. */
+    static Plan drop(Request request) {
+        return IndexCommands.deletesDocuments(request)
+                        && Feature.STEPWISE_DROP.isEnabledAt(request.table().clusterVersion())
+                ? dropStep(request, List.of(request.bytes(1)))
+                : CommandPlanner.plan(request, DataCommands.named(request.command.name()));
+    }
+
+    private static Plan dropStep(Request request, List<ByteString> arguments) {
+        var steps = new CommandPlanner(request, DataCommands.named("ft._dropstep"), arguments).steps();
+        return new Plan.Keyed(steps, replies -> {
+            var next = replies.get(0).getElementsList().stream()
+                    .map(RedisReply::getText)
+                    .toList();
+            return next.isEmpty() ? Reply.OK : dropStep(request, next);
+        });
     }
 
     static Plan search(Request request) {

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A document that matches a query. Its values in the index can be read only while it {@linkplain #isCurrent is current}.
- * A visitor that keeps a hit must have asked for its {@link #key}.
+ * A stage that keeps a hit must have asked for its {@link #key}.
  */
 public final class Hit {
 
@@ -24,7 +24,7 @@ public final class Hit {
     private final double score;
     private final float[] distances;
 
-    /** Null once the visitor has returned. */
+    /** Null once the next hit has been requested. */
     private @Nullable SegmentValues values;
 
     /** Null until it is first needed. */

@@ -73,9 +73,14 @@ final class Matchers {
         };
     }
 
+    /** Releases the memory of all matchers so far. A segment may be read several times, so its number does not tell. */
+    void leaveSegment() {
+        hold(-heldBytes);
+    }
+
     private void enter(LeafReaderContext segment) {
         if (segment.ord != heldSegment) {
-            hold(-heldBytes);
+            leaveSegment();
             heldSegment = segment.ord;
         }
     }

@@ -15,8 +15,10 @@ import java.util.function.Consumer;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.search.BooleanClause.Occur;
 import org.apache.lucene.search.BooleanQuery;
+import org.apache.lucene.search.ConstantScoreQuery;
 import org.apache.lucene.search.IndexSearcher;
 import org.apache.lucene.search.Query;
+import org.apache.lucene.search.ScoreMode;
 import org.apache.lucene.search.TermInSetQuery;
 
 /**
@@ -101,33 +103,42 @@ public final class Matches {
     }
 
     public long count() {
-        return isNearest() ? forEach(false, hit -> {}) : search(matchers -> scan.count(query(matchers)));
+        return search(matchers -> root instanceof Node.Nearest nearest
+                ? (long) neighbors(nearest, matchers).length
+                : scan.count(query(matchers)));
     }
 
-    /** Visits all hits in no particular order, and returns their number. */
-    public long forEach(boolean needsScores, Consumer<Hit> visitor) {
+    public Hits hits(boolean needsScores) {
         return search(matchers -> {
-            Scan.Segments hits = segment -> hitsIn(segment, matchers, needsScores, visitor);
-            var query = query(matchers);
-            return root instanceof Node.Nearest nearest
-                    ? scan.forEach(
-                            new Neighbors(
-                                            view,
-                                            scan,
-                                            budget,
-                                            nearest,
-                                            yields.get(0).target())
-                                    .find(query),
-                            hits)
-                    : scan.forEach(query, hits);
+            var selector = root instanceof Node.Nearest nearest
+                    ? Hits.listed(neighbors(nearest, matchers))
+                    : Hits.matching(scan.searcher()
+                            .createWeight(
+                                    scan.searcher().rewrite(new ConstantScoreQuery(query(matchers))),
+                                    ScoreMode.COMPLETE_NO_SCORES,
+                                    1));
+            return new Hits(
+                    view.reader().leaves(),
+                    segment -> {
+                        matchers.leaveSegment();
+                        return selector.in(segment);
+                    },
+                    segment -> hitsIn(segment, matchers, needsScores),
+                    budget);
         });
     }
 
-    private interface Search {
-        long run(Matchers matchers) throws IOException;
+    private int[] neighbors(Node.Nearest nearest, Matchers matchers) throws IOException {
+        int[] docs = new Neighbors(view, scan, budget, nearest, yields.get(0).target()).find(query(matchers));
+        budget.checkTime();
+        return docs;
     }
 
-    private long search(Search search) {
+    private interface Search<T> {
+        T run(Matchers matchers) throws IOException;
+    }
+
+    private <T> T search(Search<T> search) {
         try {
             return search.run(new Matchers(view, scan.searcher(), budget, options));
         } catch (IndexSearcher.TooManyClauses e) {
@@ -148,9 +159,7 @@ public final class Matches {
         return scan.searcher().rewrite(all.build());
     }
 
-    private Scan.Visitor hitsIn(
-            LeafReaderContext segment, Matchers matchers, boolean needsScores, Consumer<Hit> visitor)
-            throws IOException {
+    private Hits.Reader hitsIn(LeafReaderContext segment, Matchers matchers, boolean needsScores) throws IOException {
         var values = new SegmentValues(segment.reader(), view.schema().fields().size());
         var scoring = needsScores && options.scorer() == MatchOptions.Scorer.BM25STD
                 ? matchers.scoring(filter, segment)
@@ -171,9 +180,7 @@ public final class Matches {
                 float distance = distances.get(i).to(doc);
                 found[i] = distance <= yields.get(i).radius() ? distance : Float.NaN;
             }
-            var hit = new Hit(values, doc, score, found);
-            visitor.accept(hit);
-            hit.leave();
+            return new Hit(values, doc, score, found);
         };
     }
 }

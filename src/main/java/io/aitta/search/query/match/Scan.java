@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 final class Scan {
 
     /** Reading the clock costs as much as visiting a document. */
-    private static final int DOCUMENTS_PER_CHECK = 32;
+    static final int DOCUMENTS_PER_CHECK = 32;
 
     interface Visitor {
         void visit(int doc) throws IOException;

@@ -62,7 +62,7 @@ public final class Documents {
         boolean isNumeric = !isVerbatim && field != null && field.type() == SchemaField.Type.NUMERIC;
         return row -> hash(row)
                 .get(hashField)
-                .map(Value::of)
+                .map(this::held)
                 .map(value -> isNumeric ? Value.of(value.toNumber()) : value)
                 .orElse(null);
     }
@@ -188,11 +188,24 @@ public final class Documents {
         });
     }
 
+    /** Frees the latest document. */
+    public void forget() {
+        hash = null;
+        json = null;
+        scratch.release();
+    }
+
     private HashValue hash(Row row) {
         if (hash == null || !row.hit().key().equals(key)) {
             hash = new HashValue(open(row));
         }
         return hash;
+    }
+
+    /** Counts the largest value of the latest hash. Whoever keeps a value counts it too. */
+    private Value held(ByteString value) {
+        scratch.holdAtLeast(value.size());
+        return Value.of(value);
     }
 
     private JsonValue json(Row row) {

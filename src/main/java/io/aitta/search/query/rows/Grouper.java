@@ -4,10 +4,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.search.fields.QueryBudget;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.function.Consumer;
-import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The stage GROUPBY. A row whose value is a list joins the group of each item, and a row without a value joins the
@@ -16,7 +13,7 @@ import java.util.function.Supplier;
 public final class Grouper implements Stage {
 
     /** The heap size of a group, and what each reducer adds. */
-    private static final int GROUP_BYTES = 128;
+    private static final int GROUP_BYTES = 160;
 
     private static final int REDUCER_BYTES = 96;
 
@@ -25,8 +22,7 @@ public final class Grouper implements Stage {
 
     private final QueryBudget budget;
     private final List<Column> keys = new ArrayList<>();
-    private final List<Supplier<Reducers.Reducer>> reducers = new ArrayList<>();
-    private final Map<Value.Items, List<Reducers.Reducer>> groups = new TreeMap<>(Value::compare);
+    private final List<Reducers.Factory> reducers = new ArrayList<>();
 
     /** @param columns are replaced by those of the groups */
     public Grouper(List<String> names, List<Reduction> reductions, Columns columns, QueryBudget budget) {
@@ -34,7 +30,7 @@ public final class Grouper implements Stage {
         for (String name : names) {
             keys.add(columns.find(name).orElseThrow(() -> new RedisException("No such property `" + name + "`")));
         }
-        reductions.forEach(each -> reducers.add(Reducers.of(each.function(), each.arguments(), columns, budget)));
+        reductions.forEach(each -> reducers.add(Reducers.of(each.function(), each.arguments(), columns)));
         columns.startGroups();
         var outputs = new ArrayList<>(names);
         reductions.forEach(each -> outputs.add(each.name()));
@@ -47,56 +43,101 @@ public final class Grouper implements Stage {
     }
 
     @Override
-    public void accept(Row row, Consumer<Row> next) {
-        var values = new Value[keys.size()];
-        for (int i = 0; i < values.length; i++) {
-            var value = keys.get(i).get(row);
-            values[i] = value == null ? Value.Null.INSTANCE : value;
-        }
-        join(row, values, 0);
+    public Rows over(Rows input) {
+        return new Groups(input);
     }
 
-    /** Replaces each list from {@code first} on by each of its items in turn. */
-    private void join(Row row, Value[] values, int first) {
-        for (int i = first; i < values.length; i++) {
-            if (values[i] instanceof Value.Items list) {
-                for (var item : list.items().isEmpty() ? List.of(Value.Null.INSTANCE) : list.items()) {
-                    budget.checkTime();
-                    values[i] = item;
-                    join(row, values, i);
+    private final class Group {
+        private final Value.Items key;
+        private final Window<Value.Items, Group> window;
+        private final List<Reducers.Reducer> states;
+        private long bytes;
+
+        Group(Value.Items key, Window<Value.Items, Group> window) {
+            this.key = key;
+            this.window = window;
+            hold(GROUP_BYTES + key.heapBytes() + (long) REDUCER_BYTES * reducers.size());
+            states =
+                    reducers.stream().map(factory -> factory.create(this::hold)).toList();
+        }
+
+        private void hold(long more) {
+            bytes += more;
+            window.hold(more);
+        }
+    }
+
+    private final class Groups implements Rows {
+        private final Window<Value.Items, Group> window;
+
+        /** The most groups that were known at any time. */
+        private long total;
+
+        Groups(Rows input) {
+            window = new Window<>(input, Value::compare, group -> group.bytes, Long.MAX_VALUE, budget);
+        }
+
+        private void collect(Row row) {
+            var values = new Value[keys.size()];
+            for (int i = 0; i < values.length; i++) {
+                var value = keys.get(i).get(row);
+                values[i] = value == null ? Value.Null.INSTANCE : value;
+            }
+            join(row, values, 0);
+        }
+
+        /** Replaces each list from {@code first} on by each of its items in turn. */
+        private void join(Row row, Value[] values, int first) {
+            for (int i = first; i < values.length; i++) {
+                if (values[i] instanceof Value.Items list) {
+                    for (var item : list.items().isEmpty() ? List.of(Value.Null.INSTANCE) : list.items()) {
+                        budget.checkTime();
+                        values[i] = item;
+                        join(row, values, i);
+                    }
+                    values[i] = list;
+                    return;
                 }
-                values[i] = list;
-                return;
+            }
+            var group = window.find(new Value.Items(List.of(values)), key -> new Group(key, window));
+            if (group != null) {
+                group.states.forEach(reducer -> reducer.add(row));
+                window.evict();
             }
         }
-        groups.computeIfAbsent(new Value.Items(List.of(values)), this::newGroup).forEach(reducer -> reducer.add(row));
-    }
 
-    private List<Reducers.Reducer> newGroup(Value.Items key) {
-        budget.hold(GROUP_BYTES + key.heapBytes() + (long) REDUCER_BYTES * reducers.size());
-        return reducers.stream().map(Supplier::get).toList();
-    }
-
-    @Override
-    public void finish(Consumer<Row> next) {
-        long place = 0;
-        for (var group : groups.entrySet()) {
-            budget.checkTime();
+        @Override
+        public @Nullable Row next() {
+            var group = window.take(this::collect);
+            if (group == null) {
+                return null;
+            }
+            total = Math.max(total, window.seen());
             var row = new Row(null);
             int slot = 0;
-            for (var value : group.getKey().items()) {
+            for (var value : group.key.items()) {
                 row.set(slot++, value);
             }
-            for (var reducer : group.getValue()) {
+            for (var reducer : group.states) {
                 row.set(slot++, reducer.result());
             }
-            row.setSequence(++place);
-            next.accept(row);
+            row.setSequence(window.takenCount());
+            return row;
         }
-    }
 
-    @Override
-    public long total(long before) {
-        return groups.size();
+        @Override
+        public long total() {
+            return total;
+        }
+
+        @Override
+        public void rewind() {
+            window.rewind();
+        }
+
+        @Override
+        public void shrinkTo(long bytes) {
+            window.shrinkTo(bytes);
+        }
     }
 }

@@ -2,16 +2,17 @@ package io.aitta.search.query.rows;
 
 import com.google.common.base.Ascii;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.search.fields.QueryBudget;
 import io.aitta.search.query.syntax.Decimals;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.function.DoubleConsumer;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
@@ -28,23 +29,26 @@ final class Reducers {
         Value result();
     }
 
+    interface Factory {
+        /** @param memory is told by how many bytes the reducer grows or shrinks */
+        Reducer create(LongConsumer memory);
+    }
+
     private final String function;
     private final List<String> arguments;
     private final Columns columns;
-    private final QueryBudget budget;
 
-    private Reducers(String function, List<String> arguments, Columns columns, QueryBudget budget) {
+    private Reducers(String function, List<String> arguments, Columns columns) {
         this.function = Ascii.toUpperCase(function);
         this.arguments = arguments;
         this.columns = columns;
-        this.budget = budget;
     }
 
-    static Supplier<Reducer> of(String function, List<String> arguments, Columns columns, QueryBudget budget) {
-        return new Reducers(function, arguments, columns, budget).parse();
+    static Factory of(String function, List<String> arguments, Columns columns) {
+        return new Reducers(function, arguments, columns).parse();
     }
 
-    private Supplier<Reducer> parse() {
+    private Factory parse() {
         return switch (function) {
             case "COUNT" -> count();
             case "SUM" -> statistic(all -> all.count == 0 ? Double.NaN : all.sum);
@@ -109,11 +113,11 @@ final class Reducers {
         });
     }
 
-    private Supplier<Reducer> count() {
+    private Factory count() {
         if (!arguments.isEmpty()) {
             throw new RedisException("Count accepts 0 values only");
         }
-        return () -> {
+        return memory -> {
             long[] count = {0};
             return reducer(row -> count[0]++, () -> Value.of((double) count[0]));
         };
@@ -139,21 +143,21 @@ final class Reducers {
         }
     }
 
-    private Supplier<Reducer> statistic(ToDoubleFunction<Statistics> result) {
+    private Factory statistic(ToDoubleFunction<Statistics> result) {
         requireArguments(1);
         var column = column(0);
-        return () -> {
+        return memory -> {
             var all = new Statistics();
             return reducer(numbersOf(column, all::add), () -> Value.of(result.applyAsDouble(all)));
         };
     }
 
-    private Supplier<Reducer> distinct(boolean lists) {
+    private Factory distinct(boolean lists) {
         requireArguments(1);
         var column = column(0);
-        return () -> {
+        return memory -> {
             Set<Value> seen = new TreeSet<>(Value::compare);
-            Consumer<Value> add = value -> budget.hold(seen.add(value) ? Value.BYTES + value.heapBytes() : 0);
+            Consumer<Value> add = value -> memory.accept(seen.add(value) ? Value.BYTES + value.heapBytes() : 0);
             return reducer(
                     row -> {
                         var value = column.get(row);
@@ -167,13 +171,18 @@ final class Reducers {
         };
     }
 
-    private final class Quantile {
+    private static final class Quantile {
+        private final LongConsumer memory;
         private double[] numbers = new double[2];
         private int size;
 
+        Quantile(LongConsumer memory) {
+            this.memory = memory;
+        }
+
         void add(double number) {
             if (size == numbers.length) {
-                budget.hold(2L * Double.BYTES * size);
+                memory.accept(2L * Double.BYTES * size);
                 numbers = Arrays.copyOf(numbers, 2 * size);
             }
             numbers[size++] = number;
@@ -187,27 +196,28 @@ final class Reducers {
     }
 
     /** A third argument sets the accuracy of Redis's estimate. */
-    private Supplier<Reducer> quantile() {
+    private Factory quantile() {
         requireArguments(2, 3);
         var column = column(0);
         double share = Decimals.parse(arguments.get(1));
         if (!(share >= 0 && share <= 1)) {
             throw new RedisException("Percentage must be between 0.0 and 1.0");
         }
-        return () -> {
-            var quantile = new Quantile();
+        return memory -> {
+            var quantile = new Quantile(memory);
             return reducer(numbersOf(column, quantile::add), () -> quantile.at(share));
         };
     }
 
-    private Supplier<Reducer> sample() {
+    private Factory sample() {
         requireArguments(2);
         var column = column(0);
         double size = Decimals.parse(arguments.get(1));
         if (!(size >= 0 && size <= MAX_SAMPLE && size == Math.rint(size))) {
             throw badArguments("the sample size must be an integer from 0 to " + MAX_SAMPLE);
         }
-        return () -> {
+        long seed = ThreadLocalRandom.current().nextLong();
+        return memory -> {
             var reservoir = new ArrayList<Value>();
             long[] seen = {0};
             return reducer(
@@ -216,12 +226,14 @@ final class Reducers {
                         if (value == null) {
                             return;
                         }
-                        long place = ThreadLocalRandom.current().nextLong(++seen[0]);
+                        // Each pass over the rows must draw the same sample.
+                        long place = new SplittableRandom(seed + (++seen[0] << Integer.SIZE) + value.hashCode())
+                                .nextLong(seen[0]);
                         if (reservoir.size() < size) {
-                            budget.hold(value.heapBytes());
+                            memory.accept(value.heapBytes());
                             reservoir.add(value);
                         } else if (place < size) {
-                            budget.hold(value.heapBytes()
+                            memory.accept(value.heapBytes()
                                     - reservoir.set((int) place, value).heapBytes());
                         }
                     },
@@ -230,7 +242,7 @@ final class Reducers {
     }
 
     /** {@code FIRST_VALUE property [BY property [ASC | DESC]]}. */
-    private Supplier<Reducer> firstValue() {
+    private Factory firstValue() {
         requireArguments(1, 3, 4);
         var column = column(0);
         boolean descends = arguments.size() == 4 && arguments.get(3).equalsIgnoreCase("DESC");
@@ -239,13 +251,19 @@ final class Reducers {
             throw badArguments("expected a property, BY, a property, and ASC or DESC");
         }
         var keys = arguments.size() == 1 ? List.<Sorter.Key>of() : List.of(new Sorter.Key(column(2), descends, false));
-        return () -> {
-            budget.hold(4 * Value.BYTES);
-            var best = new Sorter(budget);
-            keys.forEach(best::addKey);
-            best.limit(0, 1);
-            return reducer(row -> best.accept(row, none -> {}), () -> {
-                var value = column.get(best.worst());
+        return memory -> {
+            var best = new ArrayList<RankedRow>(1);
+            Consumer<Row> add = row -> {
+                var ranked = new RankedRow(row, keys);
+                if (best.isEmpty()) {
+                    memory.accept(Value.BYTES + ranked.retain());
+                    best.add(ranked);
+                } else if (RankedRow.compare(ranked, best.get(0)) < 0) {
+                    memory.accept(ranked.retain() - best.set(0, ranked).bytes());
+                }
+            };
+            return reducer(add, () -> {
+                var value = column.get(best.get(0).row);
                 return value == null ? Value.Null.INSTANCE : value;
             });
         };

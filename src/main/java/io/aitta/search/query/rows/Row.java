@@ -2,20 +2,14 @@ package io.aitta.search.query.rows;
 
 import io.aitta.search.query.match.Hit;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** A hit or a group, with the values that the pipeline has computed for it. */
 public final class Row {
 
-    /** The order of rows of equal rank: that of the previous sorting or grouping, or else that of the writes. */
-    static final Comparator<Row> ARRIVAL = (one, other) -> one.sequence != other.sequence || one.hit == null
-            ? Long.compare(one.sequence, other.sequence)
-            : Hit.WRITE_ORDER.compare(one.hit(), other.hit());
-
-    /** The heap size of a row and its hit, without the key's bytes and the values. */
-    private static final int BYTES = 192;
+    /** The heap size of a row, its hit and its entry in a window, without the key's bytes and the values. */
+    private static final int BYTES = 224;
 
     private static final Value[] NO_VALUES = {};
 
@@ -48,12 +42,16 @@ public final class Row {
         slots[slot] = value;
     }
 
+    long sequence() {
+        return sequence;
+    }
+
     void setSequence(long place) {
         sequence = place;
     }
 
-    /** Must be called by a stage that keeps the row beyond {@link Stage#accept}. Returns the row's heap size. */
-    long retain() {
+    /** Must be called before the next row is requested, if this row is kept. Returns the row's heap size. */
+    public long retain() {
         long bytes = (long) BYTES + (hit == null ? 0 : hit.key().size());
         for (var value : slots) {
             bytes += value == null ? Long.BYTES : value.heapBytes();

@@ -26,6 +26,10 @@ final class Scratch {
         return value;
     }
 
+    void holdAtLeast(long total) {
+        hold(Math.max(0, total - bytes));
+    }
+
     void release() {
         hold(-bytes);
     }

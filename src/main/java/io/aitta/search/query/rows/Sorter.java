@@ -2,10 +2,8 @@ package io.aitta.search.query.rows;
 
 import io.aitta.search.fields.QueryBudget;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.PriorityQueue;
-import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,20 +21,7 @@ public final class Sorter implements Stage {
         }
     }
 
-    private static final class Entry {
-        private final Row row;
-        private final @Nullable Value[] values;
-        private long bytes;
-
-        Entry(Row row, @Nullable Value[] values) {
-            this.row = row;
-            this.values = values;
-        }
-    }
-
     private final QueryBudget budget;
-    private final Comparator<Entry> order = this::compare;
-    private final PriorityQueue<Entry> worstFirst = new PriorityQueue<>(order.reversed());
     private final List<Key> keys = new ArrayList<>();
     private long offset;
     private long count = UNLIMITED;
@@ -45,7 +30,7 @@ public final class Sorter implements Stage {
         this.budget = budget;
     }
 
-    /** Must be called before the first row, like {@link #limit}. */
+    /** Must be called before {@link #over}, like {@link #limit}. */
     public void addKey(Key key) {
         keys.add(key);
     }
@@ -65,64 +50,43 @@ public final class Sorter implements Stage {
     }
 
     @Override
-    public void accept(Row row, Consumer<Row> next) {
-        if (count == 0) {
-            return;
-        }
-        @Nullable Value[] values = new Value[keys.size()];
-        for (int i = 0; i < values.length; i++) {
-            var value = keys.get(i).column().get(row);
-            values[i] = value == Value.Null.INSTANCE ? null : value;
-        }
-        var entry = new Entry(row, values);
-        if (worstFirst.size() == offset + count) {
-            if (compare(entry, worstFirst.element()) > 0) {
-                return;
+    public Rows over(Rows input) {
+        var window = new Window<RankedRow, RankedRow>(
+                input, RankedRow::compare, RankedRow::bytes, count == 0 ? 0 : offset + count, budget);
+        return new Rows() {
+            @Override
+            public @Nullable Row next() {
+                for (RankedRow ranked; (ranked = window.take(this::collect)) != null; ) {
+                    if (window.takenCount() > offset) {
+                        ranked.row.setSequence(window.takenCount());
+                        return ranked.row;
+                    }
+                }
+                return null;
             }
-            budget.hold(-worstFirst.remove().bytes);
-        }
-        entry.bytes = row.retain();
-        for (var value : values) {
-            entry.bytes += value == null ? 0 : value.heapBytes();
-        }
-        budget.hold(entry.bytes);
-        worstFirst.add(entry);
-    }
 
-    /** The last of the rows that are kept. There must be one. */
-    Row worst() {
-        return worstFirst.element().row;
-    }
-
-    private int compare(Entry one, Entry other) {
-        boolean reversesTies = false;
-        for (int i = 0; i < keys.size(); i++) {
-            var first = one.values[i];
-            var second = other.values[i];
-            reversesTies = keys.get(i).reversesTies();
-            int order = first == null || second == null
-                    ? Boolean.compare(first == null, second == null)
-                    : keys.get(i).descends() ? Value.compare(second, first) : Value.compare(first, second);
-            if (order != 0) {
-                return order;
+            private void collect(Row row) {
+                var ranked = window.find(new RankedRow(row, keys), Function.identity());
+                if (ranked != null) {
+                    window.hold(ranked.retain());
+                    window.evict();
+                }
             }
-        }
-        return reversesTies ? Row.ARRIVAL.compare(other.row, one.row) : Row.ARRIVAL.compare(one.row, other.row);
-    }
 
-    @Override
-    public void finish(Consumer<Row> next) {
-        var page = new ArrayList<Entry>();
-        while (worstFirst.size() > offset) {
-            budget.checkTime();
-            page.add(worstFirst.remove());
-        }
-        for (int place = 1; !page.isEmpty(); place++) {
-            budget.checkTime();
-            var entry = page.remove(page.size() - 1);
-            budget.hold(-entry.bytes);
-            entry.row.setSequence(place);
-            next.accept(entry.row);
-        }
+            @Override
+            public long total() {
+                return input.total();
+            }
+
+            @Override
+            public void rewind() {
+                window.rewind();
+            }
+
+            @Override
+            public void shrinkTo(long bytes) {
+                window.shrinkTo(bytes);
+            }
+        };
     }
 }

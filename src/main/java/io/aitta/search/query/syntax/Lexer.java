@@ -8,6 +8,7 @@ import io.aitta.search.text.Tokenizer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -16,6 +17,9 @@ final class Lexer {
 
     /** Bounds the memory and the time of parsing. A list of 100,000 tags fits. */
     static final int MAX_TOKENS = 250_000;
+
+    /** The heap size of a token and of its node, without their text. */
+    static final int TOKEN_BYTES = 128;
 
     private static final String SYMBOLS = "(){}[]|-~:;%*\"";
     private static final List<String> COMPARISONS = List.of("==", "!=", ">=", "<=", ">", "<");
@@ -38,10 +42,12 @@ final class Lexer {
     }
 
     /** The last token is {@link Kind#END}. */
-    static List<Token> tokens(ByteString query, int dialect) {
+    static List<Token> tokens(ByteString query, int dialect, LongConsumer memory) {
         var lexer = new Lexer(query, dialect);
         while (lexer.offset < lexer.query.length()) {
+            int before = lexer.tokens.size();
             lexer.readToken();
+            memory.accept((long) TOKEN_BYTES * (lexer.tokens.size() - before));
             if (lexer.tokens.size() > MAX_TOKENS) {
                 throw RedisException.limit(
                         "the query has more than " + MAX_TOKENS + " words and operators; divide it into several");

@@ -14,7 +14,7 @@ import java.util.function.LongConsumer;
  *
  * @param textFields where a word without a field is searched
  * @param stems false for VERBATIM
- * @param memory is told the bytes that each use of a parameter may copy, and throws if they are too many
+ * @param memory is told the bytes of each token and of each use of a parameter, and throws if they are too many
  */
 public record QueryContext(
         Schema schema,

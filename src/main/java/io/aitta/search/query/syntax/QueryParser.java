@@ -194,6 +194,7 @@ public final class QueryParser {
         var words = new ArrayList<Node>();
         var tokenizer = new Tokenizer(Lexer.bytes(quoted.text()).toStringUtf8(), context.stopWords());
         for (String word = tokenizer.next(); word != null; word = tokenizer.next()) {
+            context.memory().accept(Lexer.TOKEN_BYTES);
             words.add(new Word(word, Form.EXACT, scope));
             if (words.size() > Lexer.MAX_TOKENS) {
                 throw RedisException.limit("the phrase has more than " + Lexer.MAX_TOKENS + " words");

@@ -16,7 +16,7 @@ final class Tokens {
     private int position;
 
     Tokens(ByteString query, QueryContext context) {
-        this.tokens = Lexer.tokens(query, context.dialect());
+        this.tokens = Lexer.tokens(query, context.dialect(), context.memory());
         this.context = context;
     }
 

@@ -142,7 +142,7 @@ class DiskWaitsTest extends LiveGroup {
         lines.addAll(ON_LARGE_VALUES.lines().toList());
         lines.add("ft.create i prefix 1 h schema e1 tag; ft.alter i schema add e2 tag; ft.aliasadd a i; ft._list");
         lines.add("ft.aliasupdate a i; ft._definitions; ft.aliasdel a; ft.dropindex i; ft.create i schema e1 tag");
-        lines.add("ft._seal; ft.drop i keepdocs");
+        lines.add("ft._seal; ft.drop i keepdocs; ft.create i prefix 1 none schema e1 tag; ft._dropstep i");
 
         var untested =
                 DataCommands.all().stream().map(DataCommand::name).collect(Collectors.toCollection(TreeSet::new));

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
@@ -16,6 +17,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
@@ -25,10 +27,14 @@ import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
 import software.amazon.awssdk.core.exception.SdkClientException;
+import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.http.urlconnection.UrlConnectionHttpClient;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.regions.providers.DefaultAwsRegionProviderChain;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.sts.StsClient;
+import software.amazon.awssdk.services.sts.auth.StsAssumeRoleWithWebIdentityCredentialsProvider;
+import software.amazon.awssdk.services.sts.model.AssumeRoleWithWebIdentityRequest;
 
 /** Configures the S3 client from the environment variables of the AWS CLI. */
 record S3Clients(Map<String, String> environment) {
@@ -56,7 +62,7 @@ record S3Clients(Map<String, String> environment) {
                 .maxAttempts(ATTEMPTS)
                 .build();
         var client = S3Client.builder()
-                .credentialsProvider(credentials())
+                .credentialsProvider(credentials(http, endpoint.isPresent()))
                 .region(region(endpoint.isPresent()))
                 .httpClientBuilder(http)
                 .overrideConfiguration(all -> all.retryStrategy(retries).apiCallAttemptTimeout(ATTEMPT_TIMEOUT))
@@ -105,7 +111,7 @@ record S3Clients(Map<String, String> environment) {
         }
     }
 
-    private AwsCredentialsProvider credentials() {
+    private AwsCredentialsProvider credentials(UrlConnectionHttpClient.Builder http, boolean hasEndpoint) {
         var id = variable("AWS_ACCESS_KEY_ID");
         var secret = variable("AWS_SECRET_ACCESS_KEY");
         if (id.isPresent() != secret.isPresent()) {
@@ -118,6 +124,10 @@ record S3Clients(Map<String, String> environment) {
                             ? AwsSessionCredentials.create(id.get(), secret.get(), token.get())
                             : AwsBasicCredentials.create(id.get(), secret.get()));
         }
+        var tokenFile = variable("AWS_WEB_IDENTITY_TOKEN_FILE");
+        if (tokenFile.isPresent()) {
+            return webIdentity(LocalPaths.of(tokenFile.get()), http, region(hasEndpoint));
+        }
         var others = DefaultCredentialsProvider.builder().build();
         try {
             others.resolveCredentials();
@@ -127,6 +137,49 @@ record S3Clients(Map<String, String> environment) {
             throw new ConfigException(
                     "there are no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
                             + " Neither ~/.aws/credentials nor the role of this container or instance gave any");
+        }
+    }
+
+    /**
+     * Exchanges a token for temporary credentials, and reads the file again for each renewal. The SDK's default chain
+     * would ignore AWS_CA_BUNDLE, and would hide a rejection by falling back to the role of the machine.
+     */
+    private AwsCredentialsProvider webIdentity(Path tokenFile, UrlConnectionHttpClient.Builder http, Region region) {
+        String role = variable("AWS_ROLE_ARN")
+                .orElseThrow(() -> new ConfigException("set both AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN"));
+        var builder = StsClient.builder()
+                .credentialsProvider(AnonymousCredentialsProvider.create())
+                .region(region)
+                .httpClientBuilder(http);
+        variable("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL")
+                .map(S3Clients::endpoint)
+                .ifPresent(builder::endpointOverride);
+        var sts = builder.build();
+        var provider = StsAssumeRoleWithWebIdentityCredentialsProvider.builder()
+                .stsClient(sts)
+                .refreshRequest(() -> AssumeRoleWithWebIdentityRequest.builder()
+                        .roleArn(role)
+                        .roleSessionName(variable("AWS_ROLE_SESSION_NAME").orElse("aitta"))
+                        .webIdentityToken(readToken(tokenFile))
+                        .build())
+                .build();
+        try {
+            provider.resolveCredentials();
+            return provider;
+        } catch (SdkException e) {
+            provider.close();
+            sts.close();
+            throw new ConfigException("cannot assume the role '" + role + "': " + e.getMessage()
+                    + "; check AWS_WEB_IDENTITY_TOKEN_FILE, the role's trust policy, and that STS can be reached");
+        }
+    }
+
+    /** Fails with an exception of the SDK, so that a continuous backup retries a failed renewal like any request. */
+    private static String readToken(Path file) {
+        try {
+            return Files.readString(file).strip();
+        } catch (IOException e) {
+            throw SdkClientException.create("cannot read the token: " + e, e);
         }
     }
 

@@ -432,7 +432,9 @@ public final class S3Storage implements BackupStorage {
                             ? ""
                             : " (" + details.errorCode() + ": " + details.errorMessage() + ")")
                     + switch (rejected.statusCode()) {
-                        case 401, 403 -> "; check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and their permissions";
+                        case 401, 403 ->
+                            "; check the credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or"
+                                    + " the role), and their permissions";
                         case 301, 400, 404 -> "; check AWS_REGION and AWS_ENDPOINT_URL";
                         default -> "";
                     };

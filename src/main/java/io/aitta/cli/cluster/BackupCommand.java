@@ -64,7 +64,8 @@ final class BackupCommand extends CommandGroup {
     static final String LOCATION = "A directory, or s3://BUCKET/PREFIX.";
     static final String S3_HELP =
             "For S3, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. For another server"
-                    + " than Amazon's, set AWS_ENDPOINT_URL, and AWS_CA_BUNDLE if it has a private CA.";
+                    + " than Amazon's, set AWS_ENDPOINT_URL, and AWS_CA_BUNDLE if it has a private CA."
+                    + " AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE can replace the keys.";
 
     /** The base class for the commands that read backups. */
     abstract static class BackupFilesCommand extends CliCommand {

@@ -14,7 +14,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** The course of an export over one connection to Redis: the copy, the rounds of changes, and the comparison. */
+/** The course of an export until it ends or fails: the copy, the rounds of changes, and the comparison. */
 final class ExportSession implements Closeable {
     /**
      * The minimum time from the start of one round to the next. Each round reads every partition once, even an idle

@@ -11,7 +11,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The copy of a table in Redis, as one connection knows it. A failure discards this object, and the next connection
+ * The copy of a table in Redis, as one session knows it. A failure discards this object, and the next session
  * continues from the {@link ExportState} in Redis.
  */
 final class RedisCopy {

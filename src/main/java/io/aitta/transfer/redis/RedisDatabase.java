@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -68,8 +69,9 @@ final class RedisDatabase implements AutoCloseable {
 
     private final RedisAddress address;
     private final ByteString script;
-    private final Socket socket;
-    private final InputStream in;
+    private final IdleTimer idleTimer;
+    private Socket socket;
+    private InputStream in;
 
     /** The arguments of the script for the edits that are not sent yet. */
     private final List<ByteString> batch = new ArrayList<>();
@@ -85,18 +87,23 @@ final class RedisDatabase implements AutoCloseable {
     /** The state of the last {@link #commit}; null before the first. */
     private @Nullable ExportState committed;
 
-    RedisDatabase(RedisAddress address) throws IOException {
+    RedisDatabase(RedisAddress address, LongSupplier nanos) throws IOException {
+        idleTimer = new IdleTimer(nanos);
         this.address = address;
         script = ByteString.copyFrom(
                 Resources.toByteArray(Resources.getResource(RedisDatabase.class, "/aitta/lua/export.lua")));
+        socket = connect(address);
+        in = new BufferedInputStream(socket.getInputStream());
+    }
+
+    private static Socket connect(RedisAddress address) throws IOException {
         try {
-            socket = address.openSocket();
+            return address.openSocket();
         } catch (JedisConnectionException e) {
             throw RedisRows.failure(e);
         } catch (JedisException e) {
             throw new TransferFailure(address + ": " + e.getMessage());
         }
-        in = new BufferedInputStream(socket.getInputStream());
     }
 
     static boolean isReserved(ByteString key) {
@@ -282,6 +289,30 @@ final class RedisDatabase implements AutoCloseable {
     }
 
     private RedisReply call(Element command) throws IOException {
+        if (idleTimer.restart() && committed != null) {
+            reconnectIfClosed();
+        }
+        return exchange(command);
+    }
+
+    /** Each batch stores a unique state, so a server that has the last state has all edits of this session. */
+    private void reconnectIfClosed() throws IOException {
+        // The export's user may lack the permission for PING.
+        var select = Element.of("SELECT", address.database().orElse(0));
+        try {
+            exchange(select);
+        } catch (IOException closed) {
+            socket.close();
+            socket = connect(address);
+            in = new BufferedInputStream(socket.getInputStream());
+            exchange(select);
+            if (!exchange(Element.of("GET", STATE_KEY)).getText().equals(stored)) {
+                throw closed;
+            }
+        }
+    }
+
+    private RedisReply exchange(Element command) throws IOException {
         Resp.write(socket.getOutputStream(), command.items());
         var reply = Resp.read(in);
         if (reply.getKind() != RedisReply.Kind.ERROR) {

@@ -26,7 +26,7 @@ import java.util.concurrent.locks.LockSupport;
  * <p>That state cannot show what else has happened to Redis, such as an eviction or a write by a client. So the export
  * ends with a {@link Comparison} of both sides.
  *
- * <p>This class retries. Each connection is an {@link ExportSession}. A broken invariant is not retried: it ends the
+ * <p>This class retries. Each attempt is an {@link ExportSession}. A broken invariant is not retried: it ends the
  * export before the batch in question is sent, so Redis keeps a state from which the export can be resumed.
  *
  * <p>Only {@link #stop} may be called from other threads.
@@ -118,7 +118,7 @@ public final class RedisExporter {
     public Result run(Mode mode, boolean resume, Check check) throws IOException {
         try {
             while (true) {
-                try (var redis = new RedisDatabase(address);
+                try (var redis = new RedisDatabase(address, progress.host::nanos);
                         var session = new ExportSession(
                                 table, RedisCopy.open(table, address, redis, mode, resume, progress), progress)) {
                     session.run(mode, check);

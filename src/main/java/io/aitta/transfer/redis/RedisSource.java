@@ -26,7 +26,11 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.Connection;
+import redis.clients.jedis.Protocol;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.exceptions.JedisException;
+import redis.clients.jedis.util.IOUtils;
 
 /**
  * Reads the keys of a live Redis with ordinary commands, in pages, so that neither side needs memory or time for a whole
@@ -106,7 +110,10 @@ final class RedisSource implements AutoCloseable {
     record Page(List<Key> keys, String cursor) {}
 
     private final RedisAddress address;
-    private final Connection connection;
+    private final IdleTimer idleTimer = new IdleTimer(System::nanoTime);
+    private final String runId;
+    private Connection connection;
+    private int selected;
 
     /** Whether the server may have hash fields that expire. False once it has turned out to be older than Redis 7.4. */
     private boolean mayExpireFields = true;
@@ -114,16 +121,30 @@ final class RedisSource implements AutoCloseable {
     RedisSource(RedisAddress address) throws IOException {
         this.address = address;
         connection = address.connect();
+        try {
+            runId = runIdOf(connection);
+        } catch (JedisException e) {
+            connection.close();
+            throw e;
+        }
+    }
+
+    private static String runIdOf(Connection connection) {
+        connection.sendCommand(Protocol.Command.INFO, "server");
+        return infoField(new Reply(connection.getOne()), "run_id").orElse("");
     }
 
     /** The server's run id. It changes when the server restarts, which invalidates SCAN cursors. */
     String runId() {
-        return info("server", "run_id").orElse("");
+        return runId;
     }
 
     Optional<String> info(String section, String field) {
-        return call("INFO", section)
-                .text()
+        return infoField(call("INFO", section), field);
+    }
+
+    private static Optional<String> infoField(Reply info, String field) {
+        return info.text()
                 .lines()
                 .filter(line -> line.startsWith(field + ":"))
                 .map(line -> line.substring(field.length() + 1))
@@ -142,6 +163,7 @@ final class RedisSource implements AutoCloseable {
 
     void select(int database) {
         call("SELECT", database);
+        selected = database;
     }
 
     Page scan(String cursor) {
@@ -159,12 +181,14 @@ final class RedisSource implements AutoCloseable {
 
     /** Runs a command that replies with a number for each key, in one pipeline. */
     List<Long> numbers(String command, List<ByteString> names) {
+        reconnectIfClosed();
         names.forEach(name -> send(command, name));
         return new Reply(connection.getMany(names.size()))
                 .list().stream().map(Reply::number).toList();
     }
 
     List<Key> prefetch(List<ByteString> names) {
+        reconnectIfClosed();
         for (ByteString name : names) {
             send("TYPE", name);
             send("GETRANGE", name, 0, PREFETCHED_BYTES);
@@ -408,7 +432,32 @@ final class RedisSource implements AutoCloseable {
         } while (page.size() == PAGE_ELEMENTS);
     }
 
+    /** Replaces a connection that was closed while idle. Cursors stay valid if the server is still the same process. */
+    private void reconnectIfClosed() {
+        if (!idleTimer.restart()) {
+            return;
+        }
+        try {
+            runIdOf(connection);
+        } catch (JedisConnectionException closed) {
+            IOUtils.closeQuietly(connection);
+            try {
+                connection = address.connect();
+                if (runId.isEmpty() || !runId.equals(runIdOf(connection))) {
+                    throw closed;
+                }
+                if (selected != 0) {
+                    connection.select(selected);
+                }
+            } catch (IOException | JedisDataException e) {
+                // Callers take a JedisDataException for the failure of one key, and would continue.
+                throw new JedisConnectionException(e);
+            }
+        }
+    }
+
     private Reply call(String command, Object... arguments) {
+        reconnectIfClosed();
         send(command, arguments);
         return new Reply(connection.getOne());
     }

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -93,6 +94,51 @@ class RedisExportTest extends SingleNodeFixture {
         assertThat(valkey.call("LLEN", "list")).isEqualTo(1_000L);
         finish();
         assertEqual();
+    }
+
+    @Test
+    void aConnectionThatRedisClosesWhileTheTableIsReadIsReplacedWithoutStartingOver() {
+        write("SET key v");
+        try (var slow = new GrpcProxy(aitta.endpoint())) {
+            var isFirst = new AtomicBoolean(true);
+            slow.edit(BackupRecord.class, record -> {
+                if (isFirst.getAndSet(false)) {
+                    closeIdleConnections();
+                }
+                return record;
+            });
+            var result = new Shell(slow.endpoints()).runLine(export("") + "/3");
+
+            assertThat(result.status()).as(result.err()).isZero();
+            assertThat(result.err()).doesNotContain("trying again");
+        }
+        valkey.call("SELECT", "3");
+        assertEqual();
+    }
+
+    @Test
+    void aComparisonSurvivesTheIdleTimeoutOfRedis() {
+        write("SET key v");
+        damage("SELECT 3", "SET key v");
+        try (var slow = new GrpcProxy(aitta.endpoint())) {
+            var isFirst = new AtomicBoolean(true);
+            slow.hangOn(request -> {
+                if (((String) valkey.call("CLIENT", "LIST")).contains("cmd=scan") && isFirst.getAndSet(false)) {
+                    closeIdleConnections();
+                }
+                return false;
+            });
+            var result = new Shell(slow.endpoints()).runLine(export("") + "/3 --verify --timeout 60s");
+
+            assertThat(result.status()).as(result.err()).isZero();
+            assertThat(isFirst).isFalse();
+        }
+    }
+
+    /** Does what {@code timeout 1} does, but spares the test's own connection. */
+    private void closeIdleConnections() {
+        Await.pass(Duration.ofSeconds(1));
+        valkey.call("CLIENT", "KILL", "USER", "exporter");
     }
 
     @Test

@@ -28,6 +28,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Partitions in memory. They apply operations at once, by the same rules as replicas, unless a test sets other
@@ -85,8 +86,14 @@ public final class FakePartitions implements PartitionAccess {
         return System.currentTimeMillis() + aheadMillis;
     }
 
+    /** If set, handles the blocking commands. It gets the observer of the response. */
+    public volatile Function<Consumer<WriteReply>, Wait> onAwait;
+
     @Override
     public Wait await(PartitionAccess.Write command, long deadlineNanos, Consumer<WriteReply> observer) {
+        if (onAwait != null) {
+            return onAwait.apply(observer);
+        }
         var reply = write(command.partition(), command.operation(), Acknowledgement.QUORUM, deadlineNanos)
                 .toCompletableFuture()
                 .join();

@@ -18,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -49,7 +50,7 @@ public final class Connection {
      */
     private static final Duration READ_AHEAD_DELAY = Duration.ofMillis(100);
 
-    /** Pause before checking again whether the node has capacity for another request. */
+    /** Pause before checking again whether the node has capacity for another request, or a command has blocked. */
     private static final Duration PAUSE = Duration.ofMillis(2);
 
     /**
@@ -92,7 +93,7 @@ public final class Connection {
     private final Runnable turn = this::takeTurn;
     private volatile boolean isStopped;
 
-    private final Timer capacityTimer = new Timer(PAUSE);
+    private final Timer pollTimer = new Timer(PAUSE);
     private final Timer readAheadTimer = new Timer(READ_AHEAD_DELAY);
     private @Nullable Cancellable authenticationTimer;
 
@@ -100,6 +101,9 @@ public final class Connection {
     private @Nullable RequestReader reader;
     private @Nullable ReplyWriter writer;
     private long lastWriteNanos;
+
+    /** When a turn first saw the end of the input; empty until then. */
+    private OptionalLong inputEndedNanos = OptionalLong.empty();
 
     /** A command that was read but must wait; null if there is none. */
     private @Nullable Request next;
@@ -272,6 +276,10 @@ public final class Connection {
         // Read the flag before the chunks. Otherwise the last chunk and the end of input could both arrive in between,
         // and the connection would close without running the last commands.
         boolean hasInputEnded = socket.hasInputEnded();
+        if (hasInputEnded) {
+            // This precedes the replies, because an element cannot be put back once its reply is written.
+            client.isClosing |= endBlockingCommand();
+        }
         Intake intake;
         boolean mayResumeSteps;
         do {
@@ -291,8 +299,9 @@ public final class Connection {
                 return;
             }
         } while (mayResumeSteps || mayResume(intake));
-        if (hasInputEnded && endBlockingCommand()) {
-            client.isClosing = true;
+        if (hasInputEnded && !client.isClosing && client.waiter != null) {
+            // No event tells that the command has blocked. Its first attempt ends by the request deadline.
+            pollTimer.startUnlessRunning();
         }
         boolean needsInput = intake == Intake.NEEDS_INPUT;
         // Only reading reveals that a blocked client has disconnected.
@@ -323,12 +332,20 @@ public final class Connection {
     }
 
     /**
-     * Ends the blocking command of a connection whose input has ended, and returns whether there was one. A client that
-     * has closed its connection would never read an element that was popped for it, so the element is put back. But if
-     * the input has ended because this node is shutting down, the client still gets the element.
+     * Ends the blocking command of a connection whose input has ended, unless the command may not need to block. Returns
+     * whether a command was ended. A client that has closed its connection would never read an element that was popped
+     * for it, so the element is put back. But if the input has ended because this node is shutting down, the client still
+     * gets the element.
      */
     private boolean endBlockingCommand() {
-        return !services.clients().isShuttingDown() && pipeline.abandonLastPop() || Waiter.unblock(client, Reply.NONE);
+        if (services.clients().isShuttingDown()) {
+            return Waiter.unblock(client, Reply.NONE);
+        }
+        long endedNanos = inputEndedNanos.orElseGet(System::nanoTime);
+        inputEndedNanos = OptionalLong.of(endedNanos);
+        var waiter = client.waiter;
+        return pipeline.abandonLastPop(endedNanos)
+                || waiter != null && waiter.isClientGone(endedNanos) && Waiter.unblock(client, Reply.NONE);
     }
 
     private boolean mayResume(Intake intake) {
@@ -377,7 +394,7 @@ public final class Connection {
                     return Intake.DRAINING;
                 }
                 if (!pipeline.tryAdmit(request)) {
-                    capacityTimer.startUnlessRunning();
+                    pollTimer.startUnlessRunning();
                     return Intake.SUSPENDED;
                 }
                 next = null;

@@ -136,9 +136,16 @@ final class Pipeline {
         runs.add(run);
     }
 
-    /** Abandons the last command if it is a blocking pop whose reply is unsent. No further command may begin then. */
-    boolean abandonLastPop() {
-        return !runs.isEmpty() && runs.getLast().abandonPop();
+    /**
+     * Abandons the last command if it is a blocking pop whose reply is unsent, and {@link Waiter#isClientGone}. No
+     * further command may begin then.
+     */
+    boolean abandonLastPop(long inputEndedNanos) {
+        var last = runs.peekLast();
+        return last != null
+                && last.unsentPop != null
+                && last.unsentPop.isClientGone(inputEndedNanos)
+                && last.abandonPop();
     }
 
     /**

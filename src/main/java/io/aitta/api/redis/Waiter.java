@@ -6,6 +6,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -13,6 +14,12 @@ import org.jspecify.annotations.Nullable;
 
 /** A blocking command, such as BLPOP. It waits at its partition's primary if it finds nothing. Thread-safe. */
 public final class Waiter implements Plan {
+    /**
+     * A client that half-closes does so right behind its commands. One whose input ends this much later has timed out or
+     * exited, for example during a failover. The timeouts of clients are seldom below 1 s.
+     */
+    private static final Duration HALF_CLOSE_WINDOW = Duration.ofMillis(500);
+
     public final Request request;
     public final Blocking blocking;
 
@@ -28,6 +35,8 @@ public final class Waiter implements Plan {
     /** Set by {@link #block}, before any other thread can find this waiter. */
     @SuppressWarnings("NullAway.Init")
     private volatile Wait wait;
+
+    private final long createdNanos = System.nanoTime();
 
     public Waiter(Request request, Blocking blocking, Plan.Keyed attempt) {
         this.request = request;
@@ -106,6 +115,16 @@ public final class Waiter implements Plan {
     void abandon() {
         interruption.compareAndSet(null, Reply.NONE);
         wait.abandon(request.services.deadline());
+    }
+
+    /**
+     * Whether a client whose input has ended counts as disconnected; TCP does not tell a close from a half-close. As in
+     * Redis, a client that has half-closed gets the replies to all commands that need not block.
+     *
+     * @param inputEndedNanos the {@link System#nanoTime} at which the input ended
+     */
+    boolean isClientGone(long inputEndedNanos) {
+        return isWaiting() || inputEndedNanos - createdNanos >= HALF_CLOSE_WINDOW.toNanos();
     }
 
     /** Whether the command has blocked, because its first attempt has found nothing. */

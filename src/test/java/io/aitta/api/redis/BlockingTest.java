@@ -63,14 +63,25 @@ class BlockingTest extends RedisNodeFixture {
         expect(send(client, "RPUSH q 1", "BLPOP q 0"), "1", "[q, 1]");
     }
 
+    @Test
+    void afterAHalfCloseCommandsRunUntilOneBlocks() {
+        var piped = connect();
+        piped.write(
+                "RPUSH {q} a b\r\nBLPOP {q} 0\r\nBLMOVE {q} {q}2 LEFT LEFT 0\r\nINCR n\r\nBLPOP {q} 0\r\nINCR n\r\n");
+        piped.endRequests();
+
+        expect(piped, "2", "[{q}, a]", "b", "1");
+        assertThat(piped.isClosed()).isTrue();
+        expect(send(client, "GET n", "RPUSH {q} c", "LPOP {q}"), "1", "1", "c");
+    }
+
     /** The slow script keeps the pop from being evaluated until the node has seen the end of the connection. */
     @Test
     void anElementThatIsPoppedForAClosedConnectionIsPutBack() {
-        expect(send(client, "RPUSH q first second"), "2");
+        var gone = blocked("BLPOP q 0");
         var busy = connect();
-        busy.send("EVAL", "for i = 1, 3e7 do end", "1", "q");
+        busy.send("EVAL", "for i = 1, 3e7 do end redis.call('RPUSH', KEYS[1], 'first', 'second')", "1", "q");
         Await.until("the script is sent", () -> ((String) client.call("CLIENT", "LIST")).contains("cmd=eval"));
-        var gone = send(connect(), "BLPOP q 0");
         gone.endRequests();
 
         assertThat(gone.isClosed()).as("closed without a reply").isTrue();

@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.common.NewTables;
@@ -10,6 +11,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.config.RedisSettings;
 import io.aitta.kv.Verdict;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -297,6 +299,37 @@ class RedisServerTest {
         assertThat(client.reply()).isEqualTo("OK");
         assertThat(client.reply()).isEqualTo("closed");
         assertThat(client.isClosed()).isTrue();
+    }
+
+    @Test
+    void aPopIsAbandonedIfItsClientTimesOutBeforeThePrimaryResponds() throws Exception {
+        try (var stalled = new OpenRedisServer(FakeTopology.of(3, "default", 16), PortSecurity.NONE, 8);
+                var worker = stalled.client()) {
+            var arrived = new CompletableFuture<Void>();
+            stalled.partitions.onAwait = observer -> {
+                arrived.complete(null);
+                return new PartitionAccess.Wait() {
+                    @Override
+                    public boolean hasBegun() {
+                        return false;
+                    }
+
+                    @Override
+                    public void cancel(long deadlineNanos) {}
+
+                    @Override
+                    public void abandon(long deadlineNanos) {
+                        observer.accept(new Rejection(ErrorReason.DISK_FULL, "disk full"));
+                    }
+                };
+            };
+            worker.send("BLPOP", "q", "0");
+            arrived.join();
+            Await.pass(Duration.ofMillis(600));
+            worker.endRequests();
+
+            assertThat(worker.isClosed()).as("closed without a reply").isTrue();
+        }
     }
 
     @Test

@@ -9,17 +9,16 @@ import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.RegionFailover;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.proto.v1.BackupProblem;
+import io.aitta.proto.v1.RecordBackupRequest;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.LongSupplier;
 
 /**
  * The part of a node that serves clients: admission control, the admin service, and the gRPC, Redis and HTTP ports.
  *
  * @param health what the ports respond to probes; see {@link NodeHealth}
- * @param continuousBackupMillis the time up to which a continuous backup can restore, as it last reported to this node, in Unix
- *     milliseconds; 0 if none has reported
  */
 record Frontend(
         Servers servers,
@@ -27,8 +26,7 @@ record Frontend(
         TopologyMessageCache messages,
         Routing tables,
         AdmissionControl admission,
-        HealthChecks health,
-        LongSupplier continuousBackupMillis) {
+        HealthChecks health) {
     static Frontend open(
             NodeBase base, ClusterLink link, DataPlane data, CompletableFuture<OrchestratorClient> orchestrator) {
         var settings = base.settings();
@@ -40,7 +38,6 @@ record Frontend(
         }));
         var messages = base.opened(new TopologyMessageCache(
                 link.view(), link.monitor(), link.addresses().forgotten()));
-        var backupMillis = new AtomicLong();
         var admin = new AdminServiceFactory(
                         link.view(),
                         messages,
@@ -51,7 +48,7 @@ record Frontend(
                         data.router(),
                         settings.limits(),
                         OrchestratorSettings.splits(settings.config()),
-                        backupMillis::set)
+                        report -> noteBackupProgress(base.replicas(), report))
                 .create(orchestrator, regionFailover(link, data));
         var tables = new Routing(messages);
         var admission = new AdmissionControl(settings.limits());
@@ -60,7 +57,17 @@ record Frontend(
                 new Servers.Backend(base.self(), link.system(), data, tables, admin, admission, base.metrics(), health);
         var servers = Servers.open(settings, security, backend, base.lifecycle());
         var ports = servers.ports(link.port(), link.peers().port());
-        return new Frontend(servers, ports, messages, tables, admission, health, backupMillis::get);
+        return new Frontend(servers, ports, messages, tables, admission, health);
+    }
+
+    private static void noteBackupProgress(LocalReplicas replicas, RecordBackupRequest report) {
+        var progress = replicas.backupProgress().toBuilder()
+                .setReportedMillis(replicas.clock().millis());
+        // The report of a gap has the time of the last full backup instead.
+        if (report.getProblem() != BackupProblem.BACKUP_PROBLEM_GAP) {
+            progress.setShippedMillis(report.getStartedMillis());
+        }
+        replicas.publish(progress.build());
     }
 
     private static RegionFailover regionFailover(ClusterLink link, DataPlane data) {

@@ -78,7 +78,7 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
         new SearchMeters(metrics.registry(), replicas).register();
         meters.ofHeap(replicas.resources().heap());
         meters.ofTopology(link.view());
-        meters.ofBackups(link.view(), frontend.continuousBackupMillis(), replicas.clock()::millis);
+        meters.ofBackups(link.view(), () -> replicas.backupProgress().getShippedMillis(), replicas.clock()::millis);
         base.opened(link.view().subscribe(meters::countEndedMoves));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         link.system()

@@ -8,7 +8,6 @@ import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.AlterUserRequest;
-import io.aitta.proto.v1.BackupProblem;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.ChangeUserResponse;
@@ -76,8 +75,8 @@ import io.aitta.proto.v1.TransferPrimaryResponse;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import io.aitta.proto.v1.WatchTopologyRequest;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -98,7 +97,7 @@ record AdminService(
         CheckService checks,
         ReplicaComparison comparison,
         Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover,
-        LongConsumer continuousBackup,
+        Consumer<RecordBackupRequest> continuousBackup,
         Call call)
         implements Admin {
     @Override
@@ -306,8 +305,8 @@ record AdminService(
     @Override
     public CompletionStage<ChangeResponse> recordBackup(RecordBackupRequest request) {
         return commands.change(request, call).thenApply(response -> {
-            if (request.getContinuous() && request.getProblem() != BackupProblem.BACKUP_PROBLEM_GAP) {
-                continuousBackup.accept(request.getStartedMillis());
+            if (request.getContinuous()) {
+                continuousBackup.accept(request);
             }
             return response;
         });

@@ -14,6 +14,7 @@ import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.FailOverRequest;
+import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.security.Authorizer;
 import io.aitta.topology.Epoch;
@@ -23,8 +24,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -32,8 +33,7 @@ import java.util.function.Supplier;
  *
  * @param messages the topology of {@code view} in the form that clients get
  * @param slowThreshold requests that take at least this long count as slow
- * @param continuousBackup is called when a continuous backup reports its progress to this node. The argument is the
- *     time, in Unix milliseconds, up to which the backup has all writes
+ * @param continuousBackup is called when a continuous backup reports its progress to this node
  */
 public record AdminServiceFactory(
         TopologyView view,
@@ -45,7 +45,7 @@ public record AdminServiceFactory(
         PartitionAccess partitions,
         LimitSettings limits,
         SplitPolicy.Settings splits,
-        LongConsumer continuousBackup) {
+        Consumer<RecordBackupRequest> continuousBackup) {
     /**
      * Returns a factory that creates the Admin service for each call.
      *

@@ -227,6 +227,7 @@ final class CheckRules {
         cluster.reports().nodes().forEach(this::seeds);
         cluster.reports().nodes().forEach(this::retention);
         cluster.topology().lastBackup().ifPresent(this::backup);
+        UnshippedChanges.finding(cluster).ifPresent(findings::add);
     }
 
     /**

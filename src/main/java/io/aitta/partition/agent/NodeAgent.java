@@ -287,6 +287,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setVitals(vitals())
                 .setMembership(node.membership().get())
                 .setRetention(replicas.retention())
+                .setBackup(replicas.backupProgress())
                 .setCorrupt(replicas.resources().corruption().isFound());
         report.putAllExpiryLagMillis(largest(ReplicaGauges::expiryLagMillis))
                 .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));

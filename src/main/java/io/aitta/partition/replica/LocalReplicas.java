@@ -9,6 +9,7 @@ import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.BackupProgress;
 import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Status;
 import java.util.Collection;
@@ -54,6 +55,7 @@ public final class LocalReplicas {
     private volatile @Nullable PartitionAccess partitions;
     private volatile PendingStarts pendingStarts = new PendingStarts(false, 0);
     private volatile RetentionReport retention = RetentionReport.getDefaultInstance();
+    private volatile BackupProgress backupProgress = BackupProgress.getDefaultInstance();
     private volatile boolean suspended;
     private volatile boolean fenced;
     private volatile boolean isDiskRestored;
@@ -174,6 +176,15 @@ public final class LocalReplicas {
     /** Called by {@code BinlogRetention}. */
     public void publish(RetentionReport report) {
         retention = report;
+    }
+
+    /** How far the continuous backup has shipped the binlogs, as it has last reported to this node. */
+    public BackupProgress backupProgress() {
+        return backupProgress;
+    }
+
+    public void publish(BackupProgress progress) {
+        backupProgress = progress;
     }
 
     void noteSnapshotActivity() {

@@ -134,6 +134,11 @@ public final class History {
                         .findFirst();
     }
 
+    /** See {@link #removedMillis}. */
+    public synchronized long removedMillis() {
+        return removedMillis;
+    }
+
     /**
      * Finds the next entries to read. Returns the chunk with the oldest retained entry after {@code after}, with its
      * indexes narrowed to the entries after {@code after} and up to {@code lastIndex}. Its range of rows is still that

@@ -306,12 +306,7 @@ class CheckServiceTest {
 
     @Test
     void aContinuousBackupIsMentionedAfterMinutes() {
-        var backup = RecordBackupRequest.newBuilder()
-                .setLocation("s3://b/x")
-                .setContinuous(true)
-                .setStartedMillis(System.currentTimeMillis() - 20 * 60_000);
-        view = TestViews.of(
-                view.current().toBuilder().lastBackup(backup.build()).preview());
+        recordContinuousBackupOfMinutesAgo(20);
         assertThat(onlyFinding().getMessage()).startsWith("the continuous backup in s3://b/x has recorded no progress");
     }
 
@@ -329,6 +324,52 @@ class CheckServiceTest {
                             .preview());
                     assertThat(onlyFinding().getMessage()).startsWith("the continuous backup in s3://b/x " + words);
                 });
+    }
+
+    @Test
+    void changesThatABinlogDropsBeforeTheyAreShippedDegradeTheVerdictWhileTheBackupRuns() {
+        recordContinuousBackupOfMinutesAgo(9);
+        reportMinutesAgo(0, 0, 3);
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .as("the backup keeps up")
+                .isEmpty();
+        reportMinutesAgo(0, 2, 3);
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .as("the binlog covers the lag")
+                .isEmpty();
+        reportMinutesAgo(5, 5, 3);
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .as("the progress is unknown")
+                .isEmpty();
+
+        reportMinutesAgo(0, 4, 3);
+        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
+        assertThat(onlyFinding().getMessage()).contains("node n002 has dropped later changes from its binlog");
+        assertThat(beforeRestart()).isEmpty();
+
+        recordContinuousBackupOfMinutesAgo(30);
+        reportMinutesAgo(25, 25, 3);
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .allMatch(finding -> finding.getSeverity() == CheckVerdict.CHECK_VERDICT_HEALTHY)
+                .anyMatch(finding -> finding.getMessage().contains("binlog"));
+    }
+
+    private void recordContinuousBackupOfMinutesAgo(int minutes) {
+        var backup = RecordBackupRequest.newBuilder()
+                .setLocation("s3://b/x")
+                .setContinuous(true)
+                .setStartedMillis(System.currentTimeMillis() - minutes * 60_000L);
+        view = TestViews.of(
+                view.current().toBuilder().lastBackup(backup.build()).preview());
+    }
+
+    private void reportMinutesAgo(int reported, int shipped, int removed) {
+        long now = System.currentTimeMillis();
+        nodes.report(new NodeId("n001"), report -> report.getBackupBuilder()
+                .setReportedMillis(now - reported * 60_000L)
+                .setShippedMillis(now - shipped * 60_000L));
+        nodes.report(
+                new NodeId("n002"), report -> report.getRetentionBuilder().setRemovedMillis(now - removed * 60_000L));
     }
 
     @Test

@@ -157,6 +157,10 @@ public class BinlogRetention {
         for (var binlog : binlogs) {
             var log = binlog.log();
             report.setRetainedBytes(report.getRetainedBytes() + log.bytesAfter(0));
+            if (binlog.replica().isPrimary()) {
+                report.setRemovedMillis(Math.max(
+                        report.getRemovedMillis(), binlog.replica().history().removedMillis()));
+            }
             binlog.readers().stream()
                     .filter(reader -> reader.neededAfter() < log.keptAfter())
                     .forEach(reader -> lost.add(describe(reader, binlog)));

@@ -54,6 +54,7 @@ class HistoryLimitsTest extends LiveGroup {
         checkpoint();
         assertThat(n1.replicas.retention().getNeededBytes()).isBetween(12L * MIB, 13L * MIB);
         assertThat(n1.replicas.retention().getSlowestReader()).isEqualTo("the next incremental backup (partition p/0)");
+        assertThat(n1.replicas.retention().getRemovedMillis()).isZero();
 
         budgetBytes = 2 * MIB;
         assertThat(retention.mustShrink()).isTrue();
@@ -63,6 +64,7 @@ class HistoryLimitsTest extends LiveGroup {
         checkpoint();
         assertThat(n1.replicas.retention().getNeededBytes()).isZero();
         assertThat(n1.replicas.retention().getLostReaders()).isOne();
+        assertThat(n1.replicas.retention().getRemovedMillis()).isPositive();
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -124,6 +125,28 @@ class SilentDifferencesTest extends RedisNodeFixture {
             expectEvents(events, "set", "expire", "expired", "set");
             expectEvents(events, write.contains("EX") ? new String[] {"expire", "del"} : new String[] {"del"});
         }
+    }
+
+    @Test
+    void configSetAdvisesOnlySettingsThatExist() {
+        assertThat(client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru"))
+                .asString()
+                .contains("never evicts", "time to live");
+        assertThat(client.call("CONFIG", "SET", "appendfsync", "no")).asString().endsWith("is always 'always'");
+        assertThat(client.call("CONFIG", "SET", "hz", "1")).asString().endsWith("has no such setting");
+        for (String name : List.of("maxclients", "proto-max-bulk-len")) {
+            String setting = client.call("CONFIG", "SET", name, "1").toString().replaceAll(".* (aitta\\S+) .*", "$1");
+            assertThat(ConfigFactory.parseResources("reference.conf").hasPath(setting))
+                    .as(setting)
+                    .isTrue();
+        }
+    }
+
+    @Test
+    void redisInsightFindsNoSentinelOnTheRedisPort() {
+        assertThat(client.call("SENTINEL", "MASTERS")).isInstanceOf(List.class);
+        client.call("CLIENT", "SETNAME", "redisinsight-common-658a47c1");
+        assertThat(client.call("SENTINEL", "MASTERS")).asString().startsWith("-ERR unknown command");
     }
 
     @Test

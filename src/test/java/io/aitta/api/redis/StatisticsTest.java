@@ -98,6 +98,8 @@ class StatisticsTest extends RedisNodeFixture {
         var info = info("default");
         assertThat(Long.parseLong(info.get("used_memory")))
                 .isBetween(50L << 20, Long.parseLong(info.get("used_memory_peak")));
+        assertThat(Long.parseLong(info.get("total_system_memory")))
+                .isGreaterThan(Long.parseLong(info.get("used_memory")));
         assertThat(info.get("used_memory_peak_human")).matches("\\d+\\.\\d\\d[MG]");
         assertThat(Double.parseDouble(info.get("used_cpu_user"))).isPositive();
     }

@@ -22,6 +22,7 @@ final class ProcessInfo {
                     "used_memory",
                     Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory());
         }
+        putSize(lines, "total_system_memory", ProcessResources.memoryLimitBytes());
         return lines;
     }
 

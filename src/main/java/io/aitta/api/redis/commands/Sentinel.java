@@ -119,6 +119,13 @@ public final class Sentinel {
     }
 
     public static Plan sentinel(Request request) {
+        // RedisInsight takes any port that responds to SENTINEL MASTERS for a Sentinel. The Redis port cannot reject
+        // that
+        // command for all clients, because redis-py finds its master with it.
+        if (!request.client.isOnSentinelPort && request.client.name().startsWith("redisinsight-")) {
+            throw new RedisException(
+                    "ERR unknown command 'SENTINEL'; RedisInsight can use it only on the Sentinel port");
+        }
         var routing = request.services.routing().now();
         return switch (request.word(1)) {
             case "MYID" -> Reply.bulk(ClusterView.nameOf(self(request)));

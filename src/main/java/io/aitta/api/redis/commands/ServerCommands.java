@@ -167,11 +167,24 @@ public final class ServerCommands {
             } else if (name.equals(SLOW_THRESHOLD) || name.equals(SLOW_CAPACITY)) {
                 changes.add(slowLogChange(request, name, request.bytes(i + 1)));
             } else if (!request.text(i + 1).equals(settings.get(name))) {
-                throw setFailed(name, "change the node's configuration file instead");
+                throw setFailed(name, whyFixed(name, settings));
             }
         }
         changes.forEach(Runnable::run);
         return plan;
+    }
+
+    private static String whyFixed(String name, Map<String, String> settings) {
+        return switch (name) {
+            case "maxmemory", "maxmemory-policy" ->
+                "Aitta keeps its data on disk and never evicts keys; give the keys of a cache a time to live";
+            case "maxclients" -> "set aitta.redis.connections in the node's configuration file instead";
+            case "proto-max-bulk-len" -> "set aitta.limits.value-bytes in the node's configuration file instead";
+            default ->
+                settings.containsKey(name)
+                        ? "in Aitta, this setting is always '" + settings.get(name) + "'"
+                        : "Aitta has no such setting";
+        };
     }
 
     private static RedisException setFailed(String name, String reason) {

@@ -12,8 +12,10 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.PackedRows;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.LinkedHashSet;
@@ -194,10 +196,32 @@ public final class KeyCommands {
                 return Replies.flag(false);
             }
             if (!from.equals(to)) {
-                copy(keys, from, value, to, true);
+                move(keys, from, value, to);
             }
             return onlyMissing ? Replies.flag(true) : Replies.OK;
         };
+    }
+
+    private static void move(KeySpace keys, ByteString from, StoredValue value, ByteString to) throws Rejected {
+        try {
+            copy(keys, from, value, to, true);
+        } catch (MeteredRows.LimitExceeded exceeded) {
+            if (PackedRows.separateRows(value) == 0) {
+                throw exceeded;
+            }
+            String setting =
+                    switch (exceeded.reason) {
+                        case REQUEST_TOO_LARGE -> "request-bytes";
+                        case REQUEST_TOO_SLOW -> "execution-time";
+                        default -> throw exceeded;
+                    };
+            // The usual advice is to split the request, which is impossible here.
+            throw new MeteredRows.LimitExceeded(
+                    exceeded.reason,
+                    "RENAME copies the value, which exceeds aitta.limits." + setting
+                            + ". Let readers get the key's name from a pointer key, switch with 'SET pointer name GET',"
+                            + " and DEL the key that it returns");
+        }
     }
 
     static Action copy(Invocation call) {
@@ -240,6 +264,8 @@ public final class KeyCommands {
         var string = Strings.getIfString(keys, from);
         Elements copy = null;
         if (string.isEmpty()) {
+            // A collection that is far too large fails at once, instead of delaying its partition for seconds.
+            keys.rows().requireWritable(PackedRows.separateRows(value) * (to.size() + (long) MeteredRows.ROW_OVERHEAD));
             keys.delete(to, KeyspaceEvent.SILENT);
             copy = Elements.raw(keys, to, value.getType(), 0);
             copy.setMetadata(value.getValue());

@@ -32,7 +32,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
                             + " bytes (aitta.limits.request-bytes); split it");
         }
 
-        LimitExceeded(ErrorReason reason, String message) {
+        public LimitExceeded(ErrorReason reason, String message) {
             super(message, null, false, false);
             this.reason = reason;
             this.message = message;

@@ -47,6 +47,18 @@ class CollectionsTest {
         assertThat(Commands.texts(whole.getElements(0))).isEqualTo(packed);
     }
 
+    @ParameterizedTest
+    @CsvSource({"rename,6000", "renamenx,9000"})
+    void aRenameThatIsTooLargeHasNoEffectAndAdvisesAPointerKey(String command, int members) {
+        fill("zadd new", "# player:0123456789:#", members);
+        assertThat(redis.call(command + " new board"))
+                .asString()
+                .contains("aitta.limits.request-bytes", "SET pointer name GET")
+                .doesNotContain("split it");
+        assertThat(redis.call("zcard new")).isEqualTo((long) members);
+        assertThat(redis.call("exists board")).isEqualTo(0L);
+    }
+
     @Test
     void aUnionTooLargeToHoldAtOnceHasEachMemberOnce() {
         fill("sadd a", "#" + "x".repeat(4000), 1500);

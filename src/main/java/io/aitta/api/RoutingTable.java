@@ -494,7 +494,7 @@ public final class RoutingTable {
         public TableSettings redisSettings(LimitSettings limits) {
             return TableSettings.newBuilder()
                     .setDefaultTimeToLiveMillis(defaultTimeToLiveMillis())
-                    .setMaxKeyBytes(limits.keyBytes())
+                    .setMaxKeyBytes(limits.maxKeyBytes(clusterVersion))
                     .setMaxValueBytes(maxValueBytes(limits.valueBytes()))
                     .setMaxNameBytes(limits.valueBytes())
                     .setMaxRequestBytes(limits.requestBytes())

@@ -16,8 +16,13 @@ public enum Feature {
     PIPELINE_ORDER(4),
     /** A table can be paused, and replaced with one of one partition. An older node would ignore the pause. */
     TABLE_MERGE(4),
+
     /** The command FT._DROPSTEP, with which FT.DROPINDEX DD deletes any number of documents. */
     STEPWISE_DROP(4),
+
+    /** Keys above 1 KiB by default. Release 0.3.0 can store such keys, but its ports would reject requests for them. */
+    LONG_KEYS(4),
+
     /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
     PACKED_OUTCOMES(4),
 

@@ -1,5 +1,6 @@
 package io.aitta.config;
 
+import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 
@@ -7,6 +8,7 @@ import io.aitta.common.SizeLimits;
  * The limits for a single request, and for all requests of a node together; the section {@code aitta.limits}.
  * reference.conf describes each limit, and the error when it is exceeded.
  *
+ * @param keyBytes the configured maximum size of a key; 0 for {@code auto}. {@link #maxKeyBytes} is the limit in effect
  * @param valueBytes the maximum size of a value, element or published message
  * @param requestBytes the maximum size of a request, change or reply
  * @param memoryBytes the memory budget for all clients; 0 for a quarter of the heap
@@ -40,6 +42,25 @@ public record LimitSettings(
     private static final int REQUESTS_PER_HEAP_WITH_SQL = 64;
 
     private static final int REQUESTS_PER_BUDGET = 4;
+
+    /**
+     * Web servers accept URLs of about this size. Each 8 KiB chunk of a large string repeats the key, in which a zero
+     * byte takes two bytes. So the rows of the largest value take up to three times its size, which is within
+     * {@link #VALUES_PER_REQUEST}. With keys of 16 KiB they would take five times its size.
+     */
+    private static final int AUTO_KEY_BYTES = 8 << 10;
+
+    private static final int AUTO_KEY_BYTES_BEFORE_LONG_KEYS = 1 << 10;
+
+    /** @param clusterVersion 0 if it is unknown */
+    public int maxKeyBytes(int clusterVersion) {
+        if (keyBytes > 0) {
+            return keyBytes;
+        }
+        return Feature.LONG_KEYS.isEnabledAt(clusterVersion)
+                ? Math.min(AUTO_KEY_BYTES, requestBytes / VALUES_PER_REQUEST)
+                : AUTO_KEY_BYTES_BEFORE_LONG_KEYS;
+    }
 
     /** Whether the request size limit is below its default, because of a small heap or a setting. */
     public boolean isLowered() {
@@ -79,7 +100,7 @@ public record LimitSettings(
                     Long.highestOneBit(Math.min(fitting, SizeLimits.DEFAULT_REQUEST)));
         }
         var limits = new LimitSettings(
-                section.bytes("key-bytes", 1, 32 << 10),
+                size(section, "key-bytes", 32 << 10),
                 value > 0 ? value : Math.min(request, SizeLimits.DEFAULT_REQUEST) / VALUES_PER_REQUEST,
                 section.integer("keys-per-request", 1, 1_000_000),
                 request,
@@ -89,7 +110,7 @@ public record LimitSettings(
                 section.integer("pipeline-streams", 0, 1_000_000),
                 section.integer("pipeline-calls", 1, 1_000_000));
         section.require(
-                request >= VALUES_PER_REQUEST * Math.max(limits.keyBytes, limits.valueBytes),
+                request >= VALUES_PER_REQUEST * Math.max(limits.maxKeyBytes(0), limits.valueBytes),
                 "request-bytes",
                 "auto, or at least four times key-bytes and four times value-bytes");
         section.require(

@@ -1,19 +1,21 @@
 package io.aitta.coordinator;
 
-import com.google.common.collect.ImmutableList;
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.RowsRequest;
 import io.aitta.proto.v1.TurnNumber;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.ToIntFunction;
 
 /**
  * The rows of one partition that a turn expects to need, in the order of their use. A response may cover only a part of
@@ -25,6 +27,9 @@ final class WantedRows {
     private static final int MAX_KEYS_PER_REQUEST = 2_000;
 
     private static final int MAX_RANGES_PER_REQUEST = 1_000;
+
+    /** A request takes no further key once its keys have this size, and likewise for the bounds of its ranges. */
+    private static final int MAX_LIST_BYTES = SizeLimits.MESSAGE / 2;
 
     /** The beginning of a range, up to a number of rows or of bytes, whichever is reached first. */
     record Range(ByteString from, ByteString to, boolean reverse, int rows, long bytes) {
@@ -101,27 +106,43 @@ final class WantedRows {
 
     /** The first wanted rows. */
     Read next() {
-        return new Read(first(keys, MAX_KEYS_PER_REQUEST), first(ranges, MAX_RANGES_PER_REQUEST));
+        return new Read(firstKeys(keys), firstRanges(ranges));
     }
 
     /** A wanted row, followed by the first other ones. Empty if that row is not wanted. */
     Optional<Read> beginningWith(ByteString rowKey) {
         return keys.remove(rowKey)
-                ? Optional.of(new Read(first(Iterables.concat(List.of(rowKey), keys), MAX_KEYS_PER_REQUEST), List.of()))
+                ? Optional.of(new Read(firstKeys(Iterables.concat(List.of(rowKey), keys)), List.of()))
                 : Optional.empty();
     }
 
     /** A wanted range, followed by the first other ones. Empty if that range is not wanted. */
     Optional<Read> beginningWith(Range range) {
         return ranges.remove(range)
-                ? Optional.of(new Read(
-                        List.of(),
-                        first(Iterables.concat(List.of(range.inOneResponse()), ranges), MAX_RANGES_PER_REQUEST)))
+                ? Optional.of(
+                        new Read(List.of(), firstRanges(Iterables.concat(List.of(range.inOneResponse()), ranges))))
                 : Optional.empty();
     }
 
-    private static <T> List<T> first(Iterable<T> all, int count) {
-        return ImmutableList.copyOf(Iterables.limit(all, count));
+    private static List<ByteString> firstKeys(Iterable<ByteString> all) {
+        return first(all, MAX_KEYS_PER_REQUEST, ByteString::size);
+    }
+
+    private static List<Range> firstRanges(Iterable<Range> all) {
+        return first(all, MAX_RANGES_PER_REQUEST, range -> range.from.size() + range.to.size());
+    }
+
+    private static <T> List<T> first(Iterable<T> all, int count, ToIntFunction<T> size) {
+        var first = new ArrayList<T>();
+        long bytes = 0;
+        for (T item : all) {
+            first.add(item);
+            bytes += size.applyAsInt(item);
+            if (first.size() == count || bytes >= MAX_LIST_BYTES) {
+                break;
+            }
+        }
+        return first;
     }
 
     /** Adds the rows of a response to the copy. They are then no longer wanted. */

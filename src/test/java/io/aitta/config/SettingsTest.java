@@ -34,7 +34,7 @@ class SettingsTest {
         assertThat(settings.redis())
                 .isEqualTo(new RedisSettings(true, 7403, 10_000, OptionalInt.empty(), false, false));
         assertThat(settings.limits())
-                .isEqualTo(new LimitSettings(1024, 16 << 20, 10_000, 64 << 20, 4096, 0, 16_384, 16_384, 1024));
+                .isEqualTo(new LimitSettings(0, 16 << 20, 10_000, 64 << 20, 4096, 0, 16_384, 16_384, 1024));
     }
 
     @Test
@@ -189,6 +189,15 @@ class SettingsTest {
         } catch (IOException failure) {
             throw new AssertionError(failure);
         }
+    }
+
+    @Test
+    void longKeysWaitForTheUpgradeUnlessTheyAreConfigured() {
+        var auto = Settings.of(Map.of()).limits();
+        assertThat(List.of(auto.maxKeyBytes(3), auto.maxKeyBytes(4))).containsExactly(1 << 10, 8 << 10);
+        var configured = Settings.of(Map.of("aitta.limits.key-bytes", "2 KiB")).limits();
+        assertThat(List.of(configured.maxKeyBytes(3), configured.maxKeyBytes(4)))
+                .containsOnly(2 << 10);
     }
 
     @Test

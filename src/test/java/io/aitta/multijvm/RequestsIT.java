@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Requests to a real cluster succeed up to the limits. The fast tier has the requests beyond them. */
 @Timeout(360)
 class RequestsIT {
-    private static final int KEY_BYTES = 1024;
+    private static final int KEY_BYTES = 8 << 10;
     private static final int VALUE_BYTES = 512 << 10;
     private static final Duration LIMIT = Duration.ofSeconds(30);
 

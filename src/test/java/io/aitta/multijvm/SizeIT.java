@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("forked")
 class SizeIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final int MAX_KEY_BYTES = 1 << 10;
+    private static final int MAX_KEY_BYTES = 8 << 10;
     /** The default for the heap of these nodes. */
     private static final int MAX_VALUE_BYTES = 4 << 20;
 

@@ -53,7 +53,7 @@ public record BatchService(
 
     public CompletionStage<MultiGetResponse> multiGet(MultiGetRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
-        checkKeys(request.getKeysList());
+        checkKeys(request.getKeysList(), table);
         var freshness =
                 ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
         return new MultiRead(request.getKeysList(), freshness, call).run(table);
@@ -65,7 +65,7 @@ public record BatchService(
         long total = 0;
         for (int i = 0; i < request.getEntriesCount(); i++) {
             KeyValue entry = request.getEntries(i);
-            checks.key(entry.getKey(), "entries[" + i + "].key");
+            checks.key(entry.getKey(), "entries[" + i + "].key", table);
             checks.value(entry.getValue(), "entries[" + i + "].value", table);
             total += entry.getKey().size() + entry.getValue().size();
         }
@@ -109,7 +109,7 @@ public record BatchService(
 
     public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-        checkKeys(request.getKeysList());
+        checkKeys(request.getKeysList(), table);
         var writes = new ArrayList<Write>();
         for (int i = 0; i < request.getKeysCount(); i++) {
             ByteString key = request.getKeys(i);
@@ -125,11 +125,11 @@ public record BatchService(
                 });
     }
 
-    private void checkKeys(List<ByteString> keys) {
+    private void checkKeys(List<ByteString> keys, TableRoutes table) {
         checks.count(keys.size(), "keys");
         long total = 0;
         for (int i = 0; i < keys.size(); i++) {
-            checks.key(keys.get(i), "keys[" + i + "]");
+            checks.key(keys.get(i), "keys[" + i + "]", table);
             total += keys.get(i).size();
         }
         checks.total(total);

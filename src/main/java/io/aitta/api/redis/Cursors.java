@@ -41,8 +41,8 @@ public final class Cursors {
     private static final int MAX_KEPT = 10_000;
 
     /**
-     * The memory limit for remembered keys. It fits {@link #MAX_KEPT} keys of the default maximum size, but fewer field
-     * names of hashes, which may be far longer.
+     * The memory limit for remembered keys. It fits {@link #MAX_KEPT} keys of 1 KiB, or 1,280 keys of the default
+     * maximum size. Field names of hashes may be far longer.
      */
     private static final long MAX_KEPT_BYTES = 10 << 20;
 

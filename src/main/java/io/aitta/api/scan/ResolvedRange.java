@@ -27,10 +27,11 @@ import org.jspecify.annotations.Nullable;
 record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, int checksum) {
     /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
     static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
-        checkSize(range.getPrefix(), "prefix", limits);
-        checkSize(range.getTag(), "tag", limits);
-        checkSize(range.getStart(), "start", limits);
-        checkSize(range.getEnd(), "end", limits);
+        int maxBytes = limits.maxKeyBytes(table.clusterVersion());
+        checkSize(range.getPrefix(), "prefix", maxBytes);
+        checkSize(range.getTag(), "tag", maxBytes);
+        checkSize(range.getStart(), "start", maxBytes);
+        checkSize(range.getEnd(), "end", maxBytes);
         var between = new KeySpan(range.getStart(), range.getEnd());
         if (between.isEmpty()) {
             throw bad("range.end", "the end must come after the start, by the order of their bytes");
@@ -87,8 +88,8 @@ record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, in
         return tag;
     }
 
-    private static void checkSize(ByteString bytes, String field, LimitSettings limits) {
-        if (bytes.size() > limits.keyBytes()) {
+    private static void checkSize(ByteString bytes, String field, int maxBytes) {
+        if (bytes.size() > maxBytes) {
             throw bad(
                     "range." + field,
                     String.format(
@@ -96,7 +97,7 @@ record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, in
                             "'%s' has %,d bytes; a key has at most aitta.limits.key-bytes = %,d",
                             field,
                             bytes.size(),
-                            limits.keyBytes()));
+                            maxBytes));
         }
     }
 

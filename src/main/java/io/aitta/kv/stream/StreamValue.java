@@ -238,7 +238,7 @@ public final class StreamValue {
     private void removeOldest(long count, StreamId max, boolean isApproximate) {
         var cut = new Cut();
         entries.visit(StreamId.ZERO, max, false, (id, row) -> {
-            cut.bytes += row.size();
+            cut.bytes += rows.prefixBytes() + row.size();
             boolean isEnough = isApproximate && cut.bytes > TRIM_BYTES;
             return cut.pass(id, !isApproximate || isEnough || (cut.passed + 1) % TRIM_UNIT == 0) < count && !isEnough;
         });

@@ -58,6 +58,9 @@ public final class Elements {
      */
     static final int FEW_ROWS = 128;
 
+    /** Each tombstone repeats the key, so fewer rows are deleted one by one if the key has more than 1 KiB. */
+    private static final int FEW_ROWS_KEY_BYTES = FEW_ROWS << 10;
+
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
     private final KeySpace keys;
@@ -171,15 +174,15 @@ public final class Elements {
 
     /**
      * The stored names of all rows of a collection, even if it has expired, so that the rows can be deleted one by one.
-     * Null if there are more than {@link #FEW_ROWS}, or if the operation has no budget left to read them.
+     * Null if there are more than {@link #fewRows}, or if the operation has no budget left to read them.
      */
     public static @Nullable List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
         if (Chunks.isChunked(header)) {
             int length = Chunks.length(header);
-            return Chunks.count(length) <= FEW_ROWS ? Chunks.names(length) : null;
+            return Chunks.count(length) <= fewRows(key) ? Chunks.names(length) : null;
         }
         var names = new ArrayList<ByteString>();
-        if (header.getFields() <= FEW_ROWS && !keys.shouldYield()) {
+        if (header.getFields() <= fewRows(key) && !keys.shouldYield()) {
             var elements = of(keys, key, header);
             if (elements.type == ValueType.VALUE_TYPE_HASH) {
                 // A hash has no generation, so a plain iteration over its expiry rows would step over the tombstones of
@@ -191,6 +194,10 @@ public final class Elements {
                     && !keys.shouldYield());
         }
         return names.size() == header.getFields() ? names : null;
+    }
+
+    private static int fewRows(ByteString key) {
+        return Math.min(FEW_ROWS, FEW_ROWS_KEY_BYTES / Math.max(1, key.size()));
     }
 
     private static int compare(ByteString one, ByteString other) {
@@ -213,6 +220,11 @@ public final class Elements {
     /** The number of rows. */
     public long size() {
         return size;
+    }
+
+    /** The bytes that each row has in front of its name. They count toward the limits for reading and writing. */
+    public int prefixBytes() {
+        return prefix.length;
     }
 
     /** The view through which this handle reads and writes. */
@@ -381,7 +393,7 @@ public final class Elements {
      */
     public void deleteRange(ByteString from, ByteString to, long count) {
         var names = new ArrayList<ByteString>();
-        if (count > 0 && count <= FEW_ROWS) {
+        if (count > 0 && count <= fewRows(key)) {
             visit(from, to, false, (name, value) -> names.add(name) && names.size() < count && !keys.shouldYield());
         }
         if (names.size() == count) {

@@ -25,6 +25,9 @@ final class Coverage {
     /** With more outdated keys, nothing is covered. They are in the progress file, which is written 5 times a second. */
     static final int MAX_OUTDATED_KEYS = 10_000;
 
+    /** The same limit for the total size of the outdated keys, which 1,280 keys of 8 KiB reach. */
+    private static final int MAX_OUTDATED_BYTES = 10 << 20;
+
     record Key(int database, ByteString name) {
         int slot() {
             return KeyHash.slotOf(name.toByteArray());
@@ -48,9 +51,11 @@ final class Coverage {
     /** Invariant: the slot of each key is in {@link #slots}. */
     private final Set<Key> outdated = new LinkedHashSet<>();
 
+    private long outdatedBytes;
+
     Coverage(BitSet slots, List<Key> outdated) {
         this.slots = (BitSet) slots.clone();
-        this.outdated.addAll(outdated);
+        outdated.forEach(this::addOutdated);
     }
 
     BitSet slots() {
@@ -101,21 +106,29 @@ final class Coverage {
                 .limit(changesFirst ? 1 : keys.size())
                 .map(name -> new Key(database, name))
                 .filter(key -> slots.get(key.slot()))
-                .forEach(outdated::add);
-        if (outdated.size() > MAX_OUTDATED_KEYS) {
+                .forEach(this::addOutdated);
+        if (outdated.size() > MAX_OUTDATED_KEYS || outdatedBytes > MAX_OUTDATED_BYTES) {
             remove(slots());
+        }
+    }
+
+    private void addOutdated(Key key) {
+        if (outdated.add(key)) {
+            outdatedBytes += key.name().size();
         }
     }
 
     void remove(BitSet removed) {
         slots.andNot(removed);
         outdated.removeIf(key -> removed.get(key.slot()));
+        outdatedBytes = outdated.stream().mapToLong(key -> key.name().size()).sum();
     }
 
     /** Records that the outdated keys, and the keys of further slots, have been loaded from a snapshot. */
     void loaded(BitSet added) {
         slots.or(added);
         outdated.clear();
+        outdatedBytes = 0;
     }
 
     // ---- sets of slots ------------------------------------------------------------------------------------------

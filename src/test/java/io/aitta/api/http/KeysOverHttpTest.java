@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaTable;
 import io.aitta.testkit.AittaExtension;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Random;
@@ -127,10 +128,14 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void theLongestKeyFitsIntoAUrl() {
+    void aLongKeyFitsIntoAUrlAndTheLongestIntoATransaction() {
         http.put("%FF".repeat(1024), "v").assertStatus(204);
         http.put("/".repeat(1024), "v").assertStatus(204);
-        http.put("k".repeat(1025), "v").assertError(400, "KEY_TOO_LARGE");
+        http.put("k".repeat(4000), "v").assertStatus(204);
+        String set = "{'then_operations':[{'set':{'key':'%s'}}]}";
+        var base64 = Base64.getEncoder();
+        http.transaction(set.formatted(base64.encodeToString(new byte[8192]))).assertStatus(200);
+        http.transaction(set.formatted(base64.encodeToString(new byte[8193]))).assertError(400, "KEY_TOO_LARGE");
     }
 
     @Test

@@ -36,6 +36,33 @@ class SplitTableTest extends RedisNodeFixture {
         expect(redis, "2", "[2, 1]", "OK", "QUEUED", "QUEUED", "[OK, OK]", "[b]");
     }
 
+    /** The pattern that docs/REDIS-COMMANDS.md gives instead of RENAME. */
+    @Test
+    void aPointerKeyReplacesACollectionAtomically() {
+        var redis = connectToSplitTable();
+        String top = "EVAL_RO \"return redis.call('ZRANGE', redis.call('GET', KEYS[1]), 0, 9, 'REV')\" 1 {board}";
+        send(redis, "ZADD {board}:41 1 old", "SET {board} {board}:41 GET", "ZADD {board}:42 310 ann 270 bob", top);
+        expect(redis, "1", "null", "2", "[old]");
+        send(redis, "SET {board} {board}:42 GET", top, "DEL {board}:41", top);
+        expect(redis, "{board}:41", "[ann, bob]", "1", "[ann, bob]");
+    }
+
+    @Test
+    void keysMayBeLongUrls() {
+        var redis = connectToSplitTable();
+        String a = "{a}" + "x".repeat(8_189);
+        String b = "{b}" + "x".repeat(8_189);
+        send(
+                redis,
+                "GET " + a,
+                "ZADD " + a + " 1 " + "m".repeat(2_000),
+                "EXPIRE " + a + " 9999",
+                "RENAME " + a + " " + b);
+        expect(redis, "null", "1", "1", "OK");
+        send(redis, "ZCARD " + b, "KEYS *x", "RANDOMKEY", "DEL " + a + " " + b, "GET x" + a);
+        expect(redis, "1", "[" + b + "]", b, "1", "-ERR key exceeds maximum allowed size (8,192 bytes)");
+    }
+
     /** The values are more than a transaction may read. */
     @Test
     @Tag("slow")

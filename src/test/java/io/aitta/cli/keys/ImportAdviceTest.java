@@ -40,7 +40,7 @@ class ImportAdviceTest extends LiveImportFixture {
     void aKeyThatDoesNotFitIsSkippedOnRequestAndDetachListsIt() throws IOException {
         var server = start(Current.VALKEY, "");
         follow(server).close();
-        server.client().call("SET", LONG_KEY + LONG_KEY, "1");
+        server.client().call("SET", LONG_KEY.repeat(9), "1");
         assertThat(errorOf(importing(server, "--finish"))).contains("'--resume --on-error skip' leaves out");
         var copy = Files.copy(progressFile(), directory.resolve("copy"));
 
@@ -100,7 +100,7 @@ class ImportAdviceTest extends LiveImportFixture {
     @Test
     void aPlainCopyStartsAgainAfterRedisHasRestarted() throws IOException {
         var server = start(Current.VALKEY, "");
-        server.client().call("SET", LONG_KEY + LONG_KEY, "1");
+        server.client().call("SET", LONG_KEY.repeat(9), "1");
         errorOf(importing(server, "--on-error stop"));
         var restarted = start(Current.VALKEY, "");
         restarted.client().call("SET", "k", "1");

@@ -12,6 +12,11 @@ public enum Feature {
     /** Everything in release 0.3.0, which is always enabled. */
     BASE(3),
 
+    /** A search index may have vectors of {@code TYPE FLOAT64}. */
+    FLOAT64_VECTORS(4),
+    /** A primary serves the searches of a transaction from one snapshot. */
+    SEARCH_TRANSACTIONS(4),
+
     /** The table option {@code pipeline_order}. */
     PIPELINE_ORDER(4),
     /** A table can be paused, and replaced with one of one partition. An older node would ignore the pause. */

@@ -51,10 +51,14 @@ public final class MemoryIndex {
                     }
                 }
             }
-            return new IndexView(name, schema, DirectoryReader.open(directory), keys(redis, redis.nowMillis), true);
+            return view(name, schema, DirectoryReader.open(directory), redis);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    public static IndexView view(String name, Schema schema, DirectoryReader reader, MemoryRedis redis) {
+        return new IndexView(name, schema, reader, keys(redis, redis.nowMillis), true);
     }
 
     /** A budget without a deadline, and with a gibibyte of heap. */

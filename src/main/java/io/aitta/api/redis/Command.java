@@ -47,7 +47,12 @@ public record Command(String name, int arity, Right right, Keys keys, boolean ex
 
     /** Returns whether the command is allowed only outside a transaction. Inside one, it fails the transaction. */
     boolean isForbiddenInTransaction() {
-        return name.equals("monitor") || name.startsWith("ft.");
+        return name.equals("monitor") || (name.startsWith("ft.") && !isSearch());
+    }
+
+    /** Whether the command may be part of a {@link SearchTransaction}. */
+    boolean isSearch() {
+        return name.equals("ft.search") || name.equals("ft.aggregate") || name.equals("ft.tagvals");
     }
 
     /** Whether the argument at a position may be a token or a password. MONITOR and the slow log must not show it. */

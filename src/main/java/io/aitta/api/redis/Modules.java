@@ -27,6 +27,16 @@ public final class Modules {
         return List.of(describe("search", SEARCH_VERSION), describe("ReJSON", JSON_VERSION));
     }
 
+    /** The section of INFO. Every line has the name {@code module}. */
+    public static List<Map.Entry<String, String>> info() {
+        return list().stream()
+                .map(module -> Map.entry(
+                        "module",
+                        "name=" + module.get("name") + ",ver=" + module.get("ver")
+                                + ",api=1,filters=0,usedby=[],using=[],options=[]"))
+                .toList();
+    }
+
     private static Map<String, Object> describe(String name, int version) {
         var module = new LinkedHashMap<String, Object>();
         module.put("name", name);

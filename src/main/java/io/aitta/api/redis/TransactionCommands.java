@@ -139,6 +139,9 @@ public final class TransactionCommands {
             request.services.monitors().show(request);
             return Reply.NIL_ARRAY;
         }
+        if (commands.stream().anyMatch(queued -> queued.command.isSearch())) {
+            return SearchTransaction.plan(request, commands, !watched.isEmpty());
+        }
         String table = client.table;
         Principal caller = client.caller;
         int protocol = client.protocol;

@@ -31,7 +31,7 @@ final class DocumentBudget {
     private static final int HEAP_PER_BYTE = 4;
 
     /** In the worst case, every five bytes of a text are a new term. */
-    private static final int HEAP_PER_TEXT_BYTE = 20;
+    private static final int HEAP_PER_TEXT_BYTE = 24;
 
     /** The parsed element, the element that Lucene is given, and Lucene's copy. */
     private static final int HEAP_PER_VECTOR_ELEMENT = Double.BYTES + 2 * Float.BYTES;
@@ -79,7 +79,8 @@ final class DocumentBudget {
             require(
                     vectorElements <= MAX_VECTOR_ELEMENTS,
                     "The indexed vectors of the key have more than " + MAX_VECTOR_ELEMENTS + " elements");
-            heap.accept((long) HEAP_PER_VECTOR_ELEMENT * field.vector().dimensions());
+            long perElement = HEAP_PER_VECTOR_ELEMENT + (field.vector().hasDoubles() ? 2L * Double.BYTES : 0);
+            heap.accept(perElement * field.vector().dimensions());
         }
     }
 

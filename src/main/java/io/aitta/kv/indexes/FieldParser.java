@@ -128,9 +128,7 @@ final class FieldParser {
                 throw Words.badArguments("algorithm " + algorithm, option);
             }
         }
-        if (elementType == ElementType.FLOAT64) {
-            throw Words.unsupported("TYPE FLOAT64", "distances are computed with 32-bit floats, so use FLOAT32");
-        }
+
         return new VectorOptions(
                 algorithm,
                 required(elementType, algorithm, "TYPE"),

@@ -88,6 +88,7 @@ public final class IndexCommands {
     private static Action create(Invocation call) {
         var name = name(call, 1);
         var arguments = checked(call.from(2));
+        requireEnabled(call, arguments);
         return keys -> {
             if (!keys.slots().equals(SlotRange.ALL)
                     || IndexRows.get(keys.rows(), IndexRows.SEAL).isPresent()) {
@@ -98,6 +99,16 @@ public final class IndexCommands {
             define(keys, name, arguments);
             return Replies.OK;
         };
+    }
+
+    /** Every replica parses the definition, also one of an older release. */
+    private static void requireEnabled(Invocation call, List<ByteString> definition) {
+        for (var field : SchemaParser.parse(definition).fields()) {
+            if (field.type() == SchemaField.Type.VECTOR && field.vector().hasDoubles()) {
+                RedisException.requireEnabled(
+                        Feature.FLOAT64_VECTORS, call.table().getClusterVersion(), "TYPE FLOAT64");
+            }
+        }
     }
 
     private static Action alter(Invocation call) {
@@ -121,6 +132,7 @@ public final class IndexCommands {
                     .equals(fields)) {
                 throw new RedisException("Invalid field type for field `" + call.text(4) + "`");
             }
+            requireEnabled(call, arguments);
             define(keys, name, checked(arguments));
             return Replies.OK;
         };

@@ -35,7 +35,7 @@ final class JsonFields {
     private static JsonPath pathOf(SchemaField field) {
         JsonPath path;
         try {
-            path = JsonPath.parse(field.identifier());
+            path = JsonPath.parseForSearch(field.identifier());
         } catch (JsonException invalid) {
             throw new RedisException("Invalid JSONPath '" + field.identifier() + "' in attribute '" + field.name()
                     + "': " + invalid.getMessage());

@@ -45,7 +45,6 @@ public record VectorOptions(
     /** How a vector is encoded in a hash field or a query parameter. Elements are little-endian. */
     public enum ElementType {
         FLOAT32(4),
-        /** Only named in an error: the index would round the elements, and could rank vectors differently. */
         FLOAT64(8),
         FLOAT16(2),
         BFLOAT16(2),
@@ -61,6 +60,11 @@ public record VectorOptions(
         public int bytes() {
             return bytes;
         }
+    }
+
+    /** Whether distances are computed with 64-bit floats. */
+    public boolean hasDoubles() {
+        return elementType == ElementType.FLOAT64;
     }
 
     /** The size of an encoded vector. */

@@ -21,12 +21,12 @@ final class JsonNumbers {
 
     /** @param text a valid JSON number */
     static String canonical(String text, boolean isInteger) {
-        boolean isExact = isInteger && !text.equals("-0") && (text.length() <= SHORT_INTEGER || fits64Bits(text));
+        boolean isExact =
+                isInteger && !text.equals("-0") && (text.length() <= SHORT_INTEGER || fits64Bits(new BigInteger(text)));
         return isExact ? text : format(parse(text));
     }
 
-    private static boolean fits64Bits(String integer) {
-        var number = new BigInteger(integer);
+    static boolean fits64Bits(BigInteger number) {
         return number.bitLength() <= (number.signum() < 0 ? Long.SIZE - 1 : Long.SIZE);
     }
 

@@ -56,6 +56,11 @@ public final class JsonPath {
         return new JsonPath(text, isLegacy, PathParser.parse(prefix + text));
     }
 
+    /** Parses a path of a search index or query. There, {@code $a} means {@code $.a}, and not the member "$a". */
+    public static JsonPath parseForSearch(String text) {
+        return text.startsWith("$") ? new JsonPath(text, false, PathParser.parse(text)) : parse(text);
+    }
+
     public boolean isLegacy() {
         return isLegacy;
     }

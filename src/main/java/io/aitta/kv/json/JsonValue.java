@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.json.JsonOutput.Layout;
+import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -274,6 +275,14 @@ public final class JsonValue {
 
     public void set(long value) {
         replaceWith(literal(Long.toString(value), budget));
+    }
+
+    /** @throws ArithmeticException unless the value is from -2^63 to 2^64 - 1 */
+    public void set(BigInteger value) {
+        if (!JsonNumbers.fits64Bits(value)) {
+            throw new ArithmeticException("the integer has more than 64 bits");
+        }
+        replaceWith(literal(value.toString(), budget));
     }
 
     /** @param value must be finite */

@@ -99,9 +99,16 @@ public final class DocumentMapper {
                     document.add(new LatLonPoint(name, numbers[i + 1], numbers[i]));
                 }
             }
-            case VECTOR ->
-                document.add(new KnnFloatVectorField(
-                        name, Vectors.indexed(field.vector(), numbers), Vectors.similarity(field.vector())));
+            case VECTOR -> {
+                var options = field.vector();
+                document.add(
+                        new KnnFloatVectorField(name, Vectors.indexed(options, numbers), Vectors.similarity(options)));
+                if (options.hasDoubles()) {
+                    document.add(new BinaryDocValuesField(
+                            Fields.doubles(field),
+                            new BytesRef(Vectors.doubles(options, numbers).array())));
+                }
+            }
         }
     }
 

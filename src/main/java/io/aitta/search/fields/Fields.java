@@ -21,6 +21,9 @@ import org.apache.lucene.util.BytesRef;
  *   NUMERIC   value(f)   a DoubleField (point and sorted numeric doc value) for each number; -0.0 is indexed as 0.0
  *   GEO       value(f)   a LatLonPoint for each point
  *   VECTOR    value(f)   a KnnFloatVectorField, see {@link Vectors}. A FLAT field has no graph, and must be scanned
+ *             doubles(f) for FLOAT64: a binary doc value, see {@link Vectors#doubles}
+ *             hash(f)    for HNSW: a term, if the vector is in the graph
+ *             copies(f)  for HNSW: replaces value(f) if the graph has several equal vectors. It must be scanned
  *   TEXT                 whatever the analysis of text adds
  *   SORTABLE  sort(f)    for TAG and TEXT: a sorted doc value, see {@link #sortKey}
  * </pre>
@@ -50,6 +53,18 @@ public final class Fields {
 
     public static String value(SchemaField field) {
         return "f" + field.position();
+    }
+
+    public static String doubles(SchemaField field) {
+        return "d" + field.position();
+    }
+
+    public static String hash(SchemaField field) {
+        return "h" + field.position();
+    }
+
+    public static String copies(SchemaField field) {
+        return "c" + field.position();
     }
 
     public static String sort(SchemaField field) {

@@ -3,6 +3,7 @@ package io.aitta.search.fields;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.indexes.VectorOptions;
 import io.aitta.kv.indexes.VectorOptions.Metric;
+import java.nio.ByteBuffer;
 import org.apache.lucene.index.VectorSimilarityFunction;
 
 /** Vectors as Lucene holds them: 32-bit floats for every element type, and of unit length for the metric COSINE. */
@@ -24,13 +25,27 @@ public final class Vectors {
         if (!options.isInRange(elements)) {
             throw new IllegalArgumentException("the vector has an element that is too large, or is not a number");
         }
-        double squaredLength = options.metric() == Metric.COSINE ? VectorOptions.squaredLength(elements) : 0;
-        double length = squaredLength > 0 ? Math.sqrt(squaredLength) : 1;
+        double length = divisor(options, elements);
         var vector = new float[elements.length];
         for (int i = 0; i < vector.length; i++) {
             vector[i] = (float) (elements[i] / length);
         }
         return vector;
+    }
+
+    /** Like {@link #indexed}, but with 64-bit floats. */
+    public static ByteBuffer doubles(VectorOptions options, double[] elements) {
+        double length = divisor(options, elements);
+        var bytes = ByteBuffer.allocate(Double.BYTES * elements.length);
+        for (double element : elements) {
+            bytes.putDouble(element / length);
+        }
+        return bytes.flip();
+    }
+
+    private static double divisor(VectorOptions options, double[] elements) {
+        double squaredLength = options.metric() == Metric.COSINE ? VectorOptions.squaredLength(elements) : 0;
+        return squaredLength > 0 ? Math.sqrt(squaredLength) : 1;
     }
 
     public static VectorSimilarityFunction similarity(VectorOptions options) {

@@ -20,7 +20,7 @@ import org.apache.lucene.store.NoLockFactory;
 final class Commits {
 
     /** Raise this number whenever a key would become another document than before. All indexes are then built again. */
-    private static final int FORMAT = 2;
+    private static final int FORMAT = 3;
 
     private static final String USER_DATA = "aitta";
 

@@ -46,6 +46,10 @@ public final class IndexingMemory {
             this.key = key;
         }
 
+        long bytes() {
+            return bytes;
+        }
+
         /** Waits if the document turns out to be large while another thread indexes a large document. */
         @Override
         public void accept(long moreBytes) {

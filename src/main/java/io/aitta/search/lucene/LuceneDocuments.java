@@ -29,7 +29,6 @@ import org.apache.lucene.index.DirectoryReader;
 import org.apache.lucene.index.DocValues;
 import org.apache.lucene.index.ReaderUtil;
 import org.apache.lucene.search.IndexSearcher;
-import org.apache.lucene.util.BytesRef;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,6 +48,10 @@ public final class LuceneDocuments implements Documents {
 
     private interface Action<T> {
         T on(OpenIndex index) throws IOException;
+    }
+
+    private interface Change {
+        void on(RecentWrites writes) throws IOException;
     }
 
     private final Path path;
@@ -80,6 +83,13 @@ public final class LuceneDocuments implements Documents {
         } catch (IOException e) {
             throw new UncheckedIOException("the search index in " + path + " failed: " + e, e);
         }
+    }
+
+    private void write(Change change) {
+        with(index -> {
+            change.on(index.writes);
+            return index;
+        });
     }
 
     @Override
@@ -118,10 +128,9 @@ public final class LuceneDocuments implements Documents {
             if (source instanceof Source.Values values) {
                 var header = keys.get(key).orElseThrow();
                 noteExpiry(DocumentMapper.expiresAt(header));
-                var document = DocumentMapper.map(definition.schema(), key, header, values);
-                with(index -> index.writer.updateDocument(Fields.keyTerm(key), document));
+                write(writes -> writes.update(key, header, values, claim.bytes()));
             } else {
-                with(index -> index.writer.deleteDocuments(Fields.keyTerm(key)));
+                write(writes -> writes.delete(key));
             }
             forgetInvalid(KeySpan.ofKey(key));
             if (source instanceof Source.Invalid invalid) {
@@ -136,16 +145,14 @@ public final class LuceneDocuments implements Documents {
             // If the key is missing, its deletion follows in the log.
             keysOf(view, memory).get(key).map(DocumentMapper::expiresAt).ifPresent(millis -> {
                 noteExpiry(millis);
-                with(index -> index.writer.updateNumericDocValue(Fields.keyTerm(key), Fields.EXPIRES, millis));
+                write(writes -> writes.setNumber(key, Fields.EXPIRES, millis));
             });
         }
     }
 
     @Override
     public void delete(KeySpan span) {
-        var from = new BytesRef(span.from().toByteArray());
-        var to = span.to().isEmpty() ? null : new BytesRef(span.to().toByteArray());
-        with(index -> index.writer.deleteDocuments(new KeyRangeQuery(from, to)));
+        write(writes -> writes.delete(span));
         forgetInvalid(span);
     }
 
@@ -219,6 +226,9 @@ public final class LuceneDocuments implements Documents {
                 .setBuildBucket(position.bucket())
                 .setBuildFrom(position.from())
                 .build();
+        if (open != null) {
+            write(RecentWrites::flushAndForget);
+        }
         if (!state.equals(committed) || open != null && open.writer.hasUncommittedChanges()) {
             with(index -> {
                 index.writer.setLiveCommitData(Commits.userData(state).entrySet());
@@ -264,8 +274,9 @@ public final class LuceneDocuments implements Documents {
         return diskBytes;
     }
 
-    /** The number of documents, including expired ones and some whose deletion is still buffered. */
-    public int approximateCount() {
-        return with(index -> index.writer.getDocStats().numDocs);
+    /** The number of documents that have been indexed so far, including expired ones. */
+    public int count() {
+        refresh();
+        return with(OpenIndex::reader).numDocs();
     }
 }

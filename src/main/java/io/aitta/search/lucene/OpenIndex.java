@@ -33,6 +33,9 @@ final class OpenIndex implements Closeable {
 
     final IndexWriter writer;
 
+    /** All changes of documents go through this object. */
+    final RecentWrites writes;
+
     /** Only an open index has its paths parsed, because they take up to 64 times the heap of their text. */
     final DocumentReader sources;
 
@@ -66,6 +69,8 @@ final class OpenIndex implements Closeable {
             IOUtils.closeWhileHandlingException(directory);
             throw failure;
         }
+        // In a heap of 1 GiB, these are 4 MiB: about 16,000 keys.
+        writes = new RecentWrites(writer, schema, memory.bufferBytes / 4);
     }
 
     /** The heap of the largest HNSW graph, or 0. A merge builds the graphs of its segment one after the other. */
@@ -90,6 +95,7 @@ final class OpenIndex implements Closeable {
 
     /** Returns whether there is a new reader. */
     boolean refresh() throws IOException {
+        writes.flush();
         var old = reader;
         var newer = old == null ? reader() : DirectoryReader.openIfChanged(old, writer);
         if (old != null && newer != null) {
@@ -100,7 +106,7 @@ final class OpenIndex implements Closeable {
     }
 
     long heapBytes() {
-        long bytes = BASE_BYTES + sourcesBytes + writer.ramBytesUsed() + directory.ramBytesUsed();
+        long bytes = BASE_BYTES + sourcesBytes + writes.heapBytes() + writer.ramBytesUsed() + directory.ramBytesUsed();
         if (reader != null) {
             for (var segment : reader.leaves()) {
                 bytes += (long) READER_FIELD_BYTES
@@ -116,6 +122,6 @@ final class OpenIndex implements Closeable {
 
     @Override
     public void close() throws IOException {
-        IOUtils.close(reader, writer, directory);
+        IOUtils.close(reader, writes, writer, directory);
     }
 }

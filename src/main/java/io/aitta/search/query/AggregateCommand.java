@@ -43,9 +43,6 @@ final class AggregateCommand {
     private final List<Stage> stages = new ArrayList<>();
     private boolean addsScores;
 
-    /** Null without SCORER. */
-    private @Nullable String scorer;
-
     /** The stage that a SORTBY or LIMIT joins; null if there is none since the latest GROUPBY. */
     private @Nullable Sorter sorter;
 
@@ -61,10 +58,6 @@ final class AggregateCommand {
                 throw RedisException.limit("the aggregation has more than " + MAX_STEPS + " steps");
             }
         }
-        // redis-py sends SCORER TFIDF with every aggregation. No scorer has an effect without ADDSCORES.
-        if (scorer != null && (addsScores || !scorer.equalsIgnoreCase("TFIDF"))) {
-            selection.readScorer(scorer);
-        }
         this.matches = selection.select(call.bytes(2));
         this.documents = new Documents(view, budget, selection.dialect());
         this.columns = new Columns(view.schema(), documents);
@@ -78,7 +71,6 @@ final class AggregateCommand {
             case "GROUPBY" -> readGroupBy(options);
             case "SORTBY" -> readSortBy(options);
             case "ADDSCORES" -> addsScores = true;
-            case "SCORER" -> scorer = options.text(option);
             case "WITHCURSOR" -> cursor = Cursors.Settings.read(options);
             case "APPLY" -> {
                 String expression = options.text(option);

@@ -21,7 +21,7 @@ final class Pipeline {
 
     /** @param index into {@link Matches#distanceNames} */
     static Column distance(int index) {
-        return row -> Float.isNaN(row.hit().distance(index))
+        return row -> Double.isNaN(row.hit().distance(index))
                 ? null
                 : Value.of(row.hit().distance(index));
     }

@@ -8,8 +8,8 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.search.fields.IndexView;
 import io.aitta.search.fields.QueryBudget;
 import io.aitta.search.query.match.MatchOptions;
-import io.aitta.search.query.match.MatchOptions.Scorer;
 import io.aitta.search.query.match.Matches;
+import io.aitta.search.query.match.Scorer;
 import io.aitta.search.query.syntax.Bound;
 import io.aitta.search.query.syntax.Circles;
 import io.aitta.search.query.syntax.Node;
@@ -122,12 +122,10 @@ final class Selection {
         }
     }
 
-    void readScorer(String name) {
-        scorer = switch (Ascii.toUpperCase(name)) {
-            case "BM25STD" -> Scorer.BM25STD;
-            case "DOCSCORE" -> Scorer.DOCSCORE;
-            default -> throw Options.unsupported("SCORER " + name, "use BM25STD, the default, or DOCSCORE");
-        };
+    private void readScorer(String name) {
+        scorer = Scorer.named(name)
+                .orElseThrow(() -> Options.unsupported(
+                        "SCORER " + name, "use BM25STD, BM25, TFIDF, TFIDF.DOCNORM, DISMAX or DOCSCORE"));
     }
 
     /** Reads FT.SEARCH's {@code FILTER field min max}. */

@@ -60,7 +60,7 @@ record IndexInfo(
     }
 
     static IndexInfo ofIncomplete(Index<LuceneDocuments> index) {
-        return of(index, index.documents().approximateCount());
+        return of(index, index.documents().count());
     }
 
     /** With the exact number of documents that have not expired. */

@@ -22,6 +22,12 @@ final class PendingSearch {
     /** A search ends this long before its deadline, so that its client gets the reason, and not just a timeout. */
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+    /**
+     * FT.INFO waits for this many steps of a build, which take about a second. A small index is complete by then, as it
+     * is at once in Redis. Steps are counted instead of time, because on a cold node one step may take that long.
+     */
+    private static final int INFO_WAIT_STEPS = 50;
+
     final Query.Search query;
     final Arguments call;
     final long deadlineNanos;
@@ -29,8 +35,14 @@ final class PendingSearch {
     private final CompletableFuture<Optional<BulkReply>> response = new CompletableFuture<>();
     private volatile String delay = "the node is busy with other searches or indexes";
 
+    private final long halfTimeNanos;
+
+    /** Only the indexer uses this field. */
+    private int waitedSteps;
+
     PendingSearch(Query.Search query, long nowNanos, long deadlineNanos, Consumer<Optional<BulkReply>> then) {
         this.query = query;
+        this.halfTimeNanos = nowNanos + (deadlineNanos - nowNanos) / 2;
         this.call = new Arguments(query.arguments().get(0).toStringUtf8(), query.arguments());
         this.deadlineNanos = deadlineNanos - 2 * MARGIN_NANOS;
         response.orTimeout(deadlineNanos - MARGIN_NANOS - nowNanos, TimeUnit.NANOSECONDS)
@@ -45,6 +57,13 @@ final class PendingSearch {
 
     boolean isInfo() {
         return call.word(0).equals("FT.INFO");
+    }
+
+    /** Notes that the index is behind, and returns whether FT.INFO should still wait for the index. */
+    boolean continueWaiting(boolean isBuilt, long nowNanos) {
+        // A built index has up to a second to catch up in each step.
+        waitedSteps += isBuilt ? INFO_WAIT_STEPS / 2 : 1;
+        return waitedSteps < INFO_WAIT_STEPS && nowNanos - halfTimeNanos < 0;
     }
 
     boolean isCursor() {

@@ -65,7 +65,7 @@ final class ReplicaIndexer implements IndexFollower {
     private final SerialTask steps;
     private final BackPressure backPressure;
     private final Runnable onEntry;
-    private final Queue<PendingSearch> arrived = new ConcurrentLinkedQueue<>();
+    private final Queue<List<PendingSearch>> arrived = new ConcurrentLinkedQueue<>();
     private final Queue<ByteString> suspects = new ConcurrentLinkedQueue<>();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
@@ -106,13 +106,13 @@ final class ReplicaIndexer implements IndexFollower {
     }
 
     /**
-     * @param search has passed the replica's check for a strong read
-     * @return false if this indexer is stopping, and has not accepted the search
+     * @param searches have passed the replica's check for a strong read. Those of one index get the same snapshot
+     * @return false if this indexer is stopping, and has not accepted the searches
      */
-    boolean submit(PendingSearch search) {
-        arrived.add(search);
+    boolean submit(List<PendingSearch> searches) {
+        arrived.add(searches);
         steps.runWithin(Duration.ZERO);
-        return !(isStopping && arrived.remove(search));
+        return !(isStopping && arrived.remove(searches));
     }
 
     /** Commits the indexes, and frees their memory. */
@@ -130,8 +130,8 @@ final class ReplicaIndexer implements IndexFollower {
 
     private void step() {
         boolean closes = isStopping;
-        for (PendingSearch search; (search = arrived.poll()) != null; ) {
-            waiting.add(search);
+        for (List<PendingSearch> searches; (searches = arrived.poll()) != null; ) {
+            waiting.addAll(searches);
         }
         waiting.removeIf(PendingSearch::isDone);
         if (closes) {
@@ -270,7 +270,8 @@ final class ReplicaIndexer implements IndexFollower {
 
         @Override
         public void onBehind(Index<LuceneDocuments> index) {
-            String reason = index.phase() == Index.Phase.BUILT
+            boolean isBuilt = index.phase() == Index.Phase.BUILT;
+            String reason = isBuilt
                     ? "the index lags behind the writes"
                     : String.format(
                             Locale.ROOT,
@@ -279,7 +280,7 @@ final class ReplicaIndexer implements IndexFollower {
                             view.hasDiskSpace() ? "" : ", paused because the disk is nearly full");
             for (var search : searches) {
                 search.delayedBy(reason);
-                if (search.isInfo()) {
+                if (search.isInfo() && !(view.hasDiskSpace() && search.continueWaiting(isBuilt, replica.nowNanos()))) {
                     search.answer(IndexInfo.ofIncomplete(index).reply(search.query.isResp3()));
                 }
             }

@@ -104,15 +104,15 @@ public final class SearchService implements BulkReader, AutoCloseable {
         if (applied == null) {
             return false;
         }
-        var search = new PendingSearch((Query.Search) query, replica.nowNanos(), deadlineNanos, then);
+        var searches = SearchBatch.of((Query.Search) query, replica.nowNanos(), deadlineNanos, then);
         if (applied.getIndexesRevision() == 0) {
-            search.failAsUnknown();
+            searches.forEach(PendingSearch::failAsUnknown);
         } else if (!SlotRanges.of(applied).equals(SlotRange.ALL)) {
-            search.fail(new RedisException(IndexCommands.ONE_PARTITION));
-        } else if (search.isCursor()) {
-            queries().continueCursor(search, replica.id());
+            searches.forEach(search -> search.fail(new RedisException(IndexCommands.ONE_PARTITION)));
+        } else if (searches.get(0).isCursor()) {
+            queries().continueCursor(searches.get(0), replica.id());
         } else {
-            submit(search, replica);
+            submit(searches, replica);
         }
         return true;
     }
@@ -124,15 +124,15 @@ public final class SearchService implements BulkReader, AutoCloseable {
         return queries;
     }
 
-    private void submit(PendingSearch search, LocalReplica replica) {
+    private void submit(List<PendingSearch> searches, LocalReplica replica) {
         var indexer = indexerOf(replica);
         if (indexer == null) {
             // The search is sent to this replica again if its files were only being deleted.
             deletions
                     .getOrDefault(replica.id(), CompletableFuture.completedFuture(null))
-                    .thenRun(search::reroute);
-        } else if (!indexer.submit(search)) {
-            indexer.stop().thenRun(() -> submit(search, replica));
+                    .thenRun(() -> searches.forEach(PendingSearch::reroute));
+        } else if (!indexer.submit(searches)) {
+            indexer.stop().thenRun(() -> submit(searches, replica));
         }
     }
 

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.apache.lucene.analysis.TokenStream;
 import org.apache.lucene.analysis.tokenattributes.BytesTermAttribute;
@@ -35,6 +36,9 @@ public final class TextFields {
     /** A numeric doc value: the number of words in all TEXT fields, each multiplied by {@link #frequencyFactor}. */
     public static final String LENGTH = "length";
 
+    /** A numeric doc value: how often the most frequent word or stem occurs, weighted like {@link #LENGTH}. */
+    public static final String MAX_FREQUENCY = "maxFrequency";
+
     /** The distance between the values of a JSON array, so that a phrase does not span two of them. */
     private static final int VALUE_GAP = 100;
 
@@ -42,7 +46,7 @@ public final class TextFields {
     private static final int MIN_STEMMED_LENGTH = 4;
 
     /** Bounds the factor of a field's WEIGHT, so that the length of a document cannot overflow. */
-    private static final int MAX_FACTOR = 1 << 24;
+    static final int MAX_FACTOR = 1 << 24;
 
     /** Up to this much text of a document is divided into words only once. The lists of words take under 1 MiB. */
     private static final int MAX_LISTED_CHARACTERS = 32 << 10;
@@ -105,12 +109,21 @@ public final class TextFields {
             words += Iterables.size(text);
             texts.add(value.isEmpty() && field.has(Flag.INDEXEMPTY) ? List.of("") : text);
         }
-        document.add(new Field(words(field), new Tokens(texts, length.positions, word -> word), TYPE));
+        var counts = length.maxFrequency;
+        var tokens = new Tokens(
+                texts, length.positions, word -> word, term -> counts.count(term, false, frequencyFactor(field)));
+        document.add(new Field(words(field), tokens, TYPE));
         if (!field.has(Flag.NOSTEM)) {
             var stemmer = new Stemmer(schema.language());
-            var stems = new Tokens(texts, length.positions, word -> stemToIndex(stemmer, word));
+            var stems = new Tokens(
+                    texts,
+                    length.positions,
+                    word -> stemToIndex(stemmer, word),
+                    term -> counts.count(term, true, stemFrequencyFactor(field)));
             document.add(new Field(stems(field), stems, TYPE));
         }
+        document.removeField(MAX_FREQUENCY);
+        document.add(counts);
         length.positions += words + (VALUE_GAP - 1L) * Math.max(0, values.size() - 1);
         length.setLongValue(length.numericValue().longValue() + words * frequencyFactor(field));
     }
@@ -122,6 +135,7 @@ public final class TextFields {
 
     /** The field {@link #LENGTH}. It also remembers the positions and characters of the document's earlier fields. */
     private static final class Length extends NumericDocValuesField {
+        private final MaxFrequency maxFrequency = new MaxFrequency();
         private long positions;
         private long characters;
 
@@ -136,6 +150,7 @@ public final class TextFields {
         private final PositionIncrementAttribute increment = addAttribute(PositionIncrementAttribute.class);
         private final List<Iterable<String>> values;
         private final long firstPosition;
+        private final Consumer<BytesRef> onTerm;
 
         /** Maps a word to its term, or to null if it has none. */
         private final UnaryOperator<@Nullable String> termOf;
@@ -147,10 +162,15 @@ public final class TextFields {
         private long position;
         private long emittedPosition;
 
-        Tokens(List<Iterable<String>> values, long firstPosition, UnaryOperator<@Nullable String> termOf) {
+        Tokens(
+                List<Iterable<String>> values,
+                long firstPosition,
+                UnaryOperator<@Nullable String> termOf,
+                Consumer<BytesRef> onTerm) {
             this.values = values;
             this.firstPosition = firstPosition;
             this.termOf = termOf;
+            this.onTerm = onTerm;
         }
 
         @Override
@@ -169,6 +189,7 @@ public final class TextFields {
                 if (text != null) {
                     clearAttributes();
                     term.setBytesRef(term(text));
+                    onTerm.accept(term.getBytesRef());
                     increment.setPositionIncrement((int) (at - emittedPosition));
                     emittedPosition = at;
                     return true;

@@ -7,21 +7,29 @@ import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
 import io.aitta.Await;
 import io.aitta.kv.MemoryRedis;
+import io.aitta.kv.indexes.Schema;
 import io.aitta.kv.indexes.SchemaParser;
+import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.search.MemoryIndex;
 import io.aitta.search.indexer.BuildPosition;
 import io.aitta.search.indexer.Checkpoint;
 import io.aitta.search.indexer.Definition;
 import io.aitta.search.indexer.ReplicaView;
+import io.aitta.search.query.Searches;
+import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Random;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -191,6 +199,129 @@ class LuceneDocumentsTest implements ReplicaView {
         Await.until("the merge has ended", () -> !documents.isMerging());
         documents.close();
         assertThat(memory.graphMerges.availablePermits()).isEqualTo(1);
+    }
+
+    private static final Schema GRAPH =
+            SchemaParser.parse("SCHEMA n NUMERIC t TEXT v VECTOR HNSW 6 TYPE INT8 DIM 8 DISTANCE_METRIC L2");
+
+    private LuceneDocuments withGraph() {
+        return files().documentsOf(new Definition(9, bytes("g"), GRAPH));
+    }
+
+    private void write(LuceneDocuments documents, String command) {
+        redis.call(command);
+        documents.update(bytes(command.split(" ", -1)[1]), this);
+    }
+
+    /** The keys of the hits, and whatever the options add. */
+    private List<String> search(LuceneDocuments documents, String query, String options) throws IOException {
+        documents.refresh();
+        var reader = documents.acquireReader();
+        var words = Stream.concat(Stream.of("ft.search", "g", query, "NOCONTENT"), Stream.of(options.split(" ")));
+        var reply = new Searches(1 << 20, () -> 0)
+                .run(
+                        new Arguments(
+                                "ft.search",
+                                words.map(LuceneDocumentsTest::bytes).toList()),
+                        MemoryIndex.view("g", GRAPH, reader, redis),
+                        false,
+                        MemoryIndex.ampleBudget(),
+                        "table",
+                        () -> () -> {});
+        reader.decRef();
+        return reply.getElementsList().stream()
+                .skip(1)
+                .map(part -> part.getText().toStringUtf8())
+                .toList();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"hincrby k0 views 1", "hincrby k0 n 1", "copy k0"})
+    void aRepeatedVectorHidesNoOther(String change) throws IOException {
+        var documents = withGraph();
+        var random = new Random(3);
+        var vectors = new ArrayList<String>();
+        for (int i = 0; i < 200; i++) {
+            vectors.add(new String(random.ints(8, 'a', 'z').toArray(), 0, 8));
+            write(documents, "hset k" + i + " v " + vectors.get(i));
+            write(documents, change.startsWith("copy") ? "hset c" + i + " v " + vectors.get(0) : change);
+        }
+        int equal = change.startsWith("copy") ? 10 : 1;
+        String first = "DIALECT 2 PARAMS 2 q " + vectors.get(0);
+        var nearest = search(documents, "*=>[KNN " + equal + " @v $q]", first);
+        assertThat(search(documents, "@v:[VECTOR_RANGE 0 $q]", first))
+                .hasSize(equal)
+                .isEqualTo(nearest);
+        int found = 0;
+        for (int i = 0; i < vectors.size(); i++) {
+            found += search(documents, "*=>[KNN 10 @v $q]", "DIALECT 2 PARAMS 2 q " + vectors.get(i))
+                            .contains("k" + i)
+                    ? 1
+                    : 0;
+        }
+        documents.close();
+        assertThat(found).isGreaterThan(197);
+    }
+
+    @Test
+    void anUnchangedDocumentIsNotIndexedAgainButMovesInTheOrderOfWrites() throws IOException {
+        var documents = withGraph();
+        write(documents, "hset a n 1");
+        write(documents, "hset b n 1");
+        write(documents, "hincrby a views 1");
+        assertThat(search(documents, "*", "DIALECT 2")).containsExactly("b", "a");
+        var reader = documents.acquireReader();
+        assertThat(reader.maxDoc()).isEqualTo(2);
+        reader.decRef();
+        documents.close();
+    }
+
+    @Test
+    void theNewestVersionOfEachKeyIsVisibleAndCommitted() throws IOException {
+        var documents = withGraph();
+        var random = new Random(1);
+        for (int step = 1; step <= 300; step++) {
+            String key = "k" + random.nextInt(3);
+            switch (random.nextInt(8)) {
+                case 0 -> write(documents, "del " + key);
+                case 1 -> {
+                    redis.call("del " + key);
+                    documents.delete(KeySpan.ofPrefix(bytes(key)));
+                }
+                case 2 -> {
+                    redis.call("pexpire " + key + " 1");
+                    documents.updateExpiry(bytes(key), this);
+                }
+                default -> write(documents, "hset " + key + " n " + random.nextInt(2));
+            }
+            if (step % 150 == 0) {
+                documents.commit(BuildPosition.DONE);
+                documents.close();
+            }
+            if (step % 15 == 0) {
+                redis.nowMillis += 2;
+                var expected =
+                        Stream.of("k0", "k1", "k2").filter(each -> "1".equals(redis.call("hget " + each + " n")));
+                assertThat(search(documents, "@n:[1 1]", "DIALECT 2"))
+                        .as("step %d", step)
+                        .containsExactlyInAnyOrderElementsOf(expected.toList());
+            }
+        }
+        documents.close();
+    }
+
+    @Test
+    void deletedDocumentsCountNeitherInScoresNorInTheSize() throws IOException {
+        var documents = withGraph();
+        write(documents, "hset a t oat");
+        write(documents, "hset b t rye");
+        var before = search(documents, "oat", "WITHSCORES");
+        write(documents, "hset b t oat,oat,oat");
+        write(documents, "hset c t rye");
+        write(documents, "del b");
+        assertThat(documents.count()).isEqualTo(2);
+        assertThat(search(documents, "oat", "WITHSCORES")).isEqualTo(before);
+        documents.close();
     }
 
     private static void flipMiddleByte(Path file) throws IOException {

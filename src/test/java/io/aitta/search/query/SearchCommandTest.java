@@ -1,9 +1,9 @@
 package io.aitta.search.query;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.indexes.Schema;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.search.fields.QueryBudget;
@@ -66,6 +66,9 @@ class SearchCommandTest {
             @tag:{$t} -> PARAMS 2 t x@y.z -> a
             @price:[$low $high] -> PARAMS 4 low (2.5 high inf -> a
             @price:[-$n ($n] -> PARAMS 2 n 10 -> b
+            @tag:{$t} -> PARAMS 2 t x\\@y\\.z -> a
+            @body:($w) -> PARAMS 2 w red\\-hot -> b
+            "$w" -> PARAMS 2 w red\\-hot -> b
             "$w" -> PARAMS 2 w shoes -> a
             $w* -> PARAMS 2 w SHO -> a
             "sho"* -> VERBATIM -> a
@@ -120,7 +123,7 @@ class SearchCommandTest {
             * -> FAST -> Unknown argument `FAST` at position 1 for <main>
             * -> HIGHLIGHT -> ERR HIGHLIGHT is not supported by Aitta
             * -> SUMMARIZE -> ERR SUMMARIZE is not supported by Aitta
-            * -> SCORER TFIDF -> ERR SCORER TFIDF is not supported by Aitta
+            * -> SCORER HAMMING -> ERR SCORER HAMMING is not supported by Aitta
             red=>{$phonetic: true} -> VERBATIM -> ERR $phonetic is not supported by Aitta
             """)
     void whatIsWrongOrNotBuiltIsAnError(String query, String options, String error) {
@@ -159,6 +162,8 @@ class SearchCommandTest {
                 .hasToString("[1, b, [n, 5, $.big, 9007199254740993]]");
         assertThat(fixture.search("@n:[5 5]", "DIALECT 3"))
                 .hasToString("[1, b, [$, [{\"n\":5.0,\"big\":9007199254740993}]]]");
+        assertThat(fixture.aggregate("@tags:{y}", "GROUPBY 1 @tags APPLY upper(@tags) AS u DIALECT 3"))
+                .hasToString("[1, [tags, [\"x\",\"y\"], u, X]]");
         assertThat(fixture.keys("*", "SORTBY", "n")).containsExactly("b", "a");
         assertThat(fixture.keys("\"two three\"")).isEmpty();
         assertThat(fixture.keys("two three", "SLOP", 99)).containsExactly("a");
@@ -224,10 +229,56 @@ class SearchCommandTest {
         assertThat(fixture.tagValues("t")).isEqualTo("-Timeout limit was reached");
     }
 
+    @ParameterizedTest
+    @CsvSource({"FLAT", "HNSW"})
+    void vectorsOfDoublesAreRankedByDigitsThatFloatsLack(String algorithm) {
+        var fixture = new SearchFixture(
+                "ON JSON SCHEMA $.v AS v VECTOR " + algorithm + " 6 TYPE FLOAT64 DIM 1 DISTANCE_METRIC L2");
+        for (int i = 0; i < 12; i++) {
+            fixture.write("JSON.SET", "k" + i, "$", "{\"v\":[" + (i < 3 ? 1 + (3 - i) * 1e-10 : i) + "]}");
+        }
+        String zero = "\0".repeat(8);
+        assertThat(fixture.search("*=>[KNN 1 @v $q AS d]", "RETURN 1 d DIALECT 2 PARAMS 2 q", zero))
+                .hasToString("[1, k2, [d, 1.0000000002]]");
+        assertThat(fixture.keys("@v:[VECTOR_RANGE 1.0000000005 $q]", "PARAMS", 2, "q", zero))
+                .containsExactly("k1", "k2");
+    }
+
     @Test
-    void vectorsOfDoublesAreRejectedBecauseTheIndexWouldRoundThem() {
-        assertThatThrownBy(() -> new SearchFixture("SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2"))
-                .hasMessageContaining("TYPE FLOAT64 is not supported");
+    void vectorsOfDoublesNeedAFinalizedUpgrade() {
+        var redis = new MemoryRedis();
+        String field = " v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2";
+        redis.table.setClusterVersion(3);
+        redis.call("ft.create old SCHEMA t TAG");
+        assertThat(redis.call("ft.create i SCHEMA" + field)).asString().contains("needs cluster version 4");
+        assertThat(redis.call("ft.alter old SCHEMA ADD" + field)).asString().contains("needs cluster version 4");
+        redis.table.setClusterVersion(4);
+        assertThat(redis.call("ft.create i SCHEMA" + field)).hasToString("OK");
+    }
+
+    /** The documents have the lengths and frequencies for which redis-py's tests expect the first four scores. */
+    @ParameterizedTest
+    @CsvSource({
+        "TFIDF, fox, 1",
+        "TFIDF.DOCNORM, fox, 0.14285714285714285",
+        "BM25, fox, 0.22471909420069797",
+        "DISMAX, fox, 2",
+        "DISMAX, fox|owl, 2",
+        "TFIDF, owl, 1",
+        "TFIDF, fox hen, 0.75"
+    })
+    void theOtherScorersGiveTheScoresOfRedis(String scorer, String query, double best) {
+        var fixture = new SearchFixture("ON HASH SCHEMA t TEXT u TEXT")
+                .write("HSET", "a", "t", "fox b c d hen e f")
+                .write("HSET", "b", "t", "fox owl b c d e f g h i j k l", "u", "fox");
+        var reply = (List<?>) fixture.search(query, "NOCONTENT WITHSCORES SCORER " + scorer);
+        assertThat(Double.parseDouble((String) reply.get(2))).isEqualTo(best);
+    }
+
+    @Test
+    void aPathNeedsNoDotAfterItsDollarSign() {
+        var fixture = new SearchFixture("ON JSON SCHEMA $a AS a NUMERIC").write("JSON.SET", "k", "$", "{\"a\":4}");
+        assertThat(fixture.search("@a:[4 4]", "RETURN 1 a")).hasToString("[1, k, [a, 4]]");
     }
 
     @Test

@@ -8,6 +8,7 @@ import io.aitta.api.redis.RedisNodeFixture;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.SplitTableRequest;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** The commands that define and describe indexes, on a real node. */
@@ -202,6 +203,42 @@ class IndexCommandsTest extends RedisNodeFixture {
     }
 
     @Test
+    void aTransactionOfSearchesReadsOneSnapshot() {
+        call("FT.CREATE i SCHEMA n NUMERIC");
+        call("HSET a n 1");
+        expect(
+                send(client, "MULTI", "FT.SEARCH i *", "FT.TAGVALS i x", "ft.aggregate i * LIMIT 0 0", "EXEC"),
+                "OK",
+                "QUEUED",
+                "QUEUED",
+                "QUEUED",
+                "[[1, a, [n, 1]], -No such field, [1]]");
+        call("MULTI");
+        for (int i = 0; i < 50; i++) {
+            call("FT.SEARCH i *");
+        }
+        var writes = CompletableFuture.runAsync(() -> {
+            for (int i = 0; i < 20; i++) {
+                aitta.client().table(table).execute("HINCRBY", "a", "n", "1").await();
+            }
+        });
+        var replies = (List<?>) call("EXEC");
+        writes.join();
+        assertThat(replies).hasSize(50).allMatch(replies.get(0)::equals);
+    }
+
+    @Test
+    void aTransactionWithASearchAndAnythingElseHasNoEffect() {
+        for (String other : List.of("SET k v", "PING", "FT.SEARCH other *")) {
+            expect(send(client, "MULTI", other, "FT.SEARCH i *"), "OK", "QUEUED", "QUEUED");
+            assertThat(call("EXEC")).asString().contains("only searches of one index");
+        }
+        expect(send(client, "WATCH k", "MULTI", "FT.SEARCH i *"), "OK", "OK", "QUEUED");
+        assertThat(call("EXEC")).asString().contains("no WATCH");
+        assertThat(call("EXISTS k")).isEqualTo(0L);
+    }
+
+    @Test
     void theSealRejectsIndexesEvenAfterAFlush() {
         call("FT.CREATE i SCHEMA t TAG");
         assertThat(call("FT._SEAL")).isEqualTo(1L);
@@ -215,6 +252,7 @@ class IndexCommandsTest extends RedisNodeFixture {
     @Test
     void moduleListNamesSearchAndJson() {
         assertThat(call("MODULE LIST").toString()).contains("name, search, ver, 21000", "name, ReJSON");
+        assertThat(call("INFO modules").toString()).contains("module:name=search,ver=21000,", "module:name=ReJSON,");
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.aitta.api.redis.commands;
 import io.aitta.api.redis.Client;
 import io.aitta.api.redis.ConnectionCommands;
 import io.aitta.api.redis.Databases;
+import io.aitta.api.redis.Modules;
 import io.aitta.api.redis.Request;
 import io.aitta.api.redis.Waiter;
 import io.aitta.api.redis.cluster.ReplicationView;
@@ -12,6 +13,7 @@ import io.aitta.common.NumberedDatabases;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.security.Role;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -81,6 +83,7 @@ final class ServerInfo {
         var replication = request.replication();
         section("Replication", replication.info(request.services.node().self()));
         section("CPU", ProcessInfo.cpu());
+        section("Modules", Modules.info());
         section("Commandstats", request.services.statistics().commands());
         section("Errorstats", request.services.statistics().errors());
         section("Cluster", Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
@@ -188,6 +191,10 @@ final class ServerInfo {
     }
 
     private void section(String name, Map<String, ?> lines) {
+        section(name, lines.entrySet());
+    }
+
+    private void section(String name, Collection<? extends Map.Entry<String, ?>> lines) {
         if (!isWanted(name)) {
             return;
         }
@@ -195,6 +202,7 @@ final class ServerInfo {
             text.append("\r\n");
         }
         text.append("# ").append(name).append("\r\n");
-        lines.forEach((key, value) -> text.append(key).append(':').append(value).append("\r\n"));
+        lines.forEach(line ->
+                text.append(line.getKey()).append(':').append(line.getValue()).append("\r\n"));
     }
 }

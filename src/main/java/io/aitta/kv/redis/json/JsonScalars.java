@@ -3,7 +3,6 @@ package io.aitta.kv.redis.json;
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
 import static io.aitta.kv.redis.json.JsonCall.define;
 
-import com.google.common.math.LongMath;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.json.JsonValue;
 import io.aitta.kv.json.JsonValue.Type;
@@ -16,20 +15,27 @@ import io.aitta.kv.redis.json.JsonCall.Body;
 import io.aitta.kv.redis.json.JsonCall.Edit;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.v1.RedisReply;
+import java.math.BigInteger;
+import java.util.function.BinaryOperator;
 import java.util.function.DoubleBinaryOperator;
-import java.util.function.LongBinaryOperator;
 import java.util.stream.Collectors;
 
 /** The JSON commands that change numbers, strings and booleans. */
 public final class JsonScalars {
-    /** @param exact throws {@link ArithmeticException} if the result is not a long */
-    private record Arithmetic(KeyspaceEvent event, LongBinaryOperator exact, DoubleBinaryOperator rounded) {
+    /** @param exact may throw {@link ArithmeticException} if the result is no integer of 64 bits */
+    private record Arithmetic(KeyspaceEvent event, BinaryOperator<BigInteger> exact, DoubleBinaryOperator rounded) {
         /** Two integers give an integer, and any other operands give a double. */
         void apply(JsonValue number, JsonValue operand) {
             RedisException.require(operand.isNumeric(), "bad input number");
-            if (number.isLong() && operand.isLong()) {
+            if (number.type() == Type.INTEGER && operand.type() == Type.INTEGER) {
                 try {
-                    number.set(exact.applyAsLong(number.asLong(), operand.asLong()));
+                    var result = exact.apply(new BigInteger(number.asString()), new BigInteger(operand.asString()));
+                    // Only an operand beyond the signed range allows a result beyond that range.
+                    if (number.isLong() && operand.isLong()) {
+                        number.set(result.longValueExact());
+                    } else {
+                        number.set(result);
+                    }
                 } catch (ArithmeticException overflow) {
                     throw new RedisException("ERR numeric overflow");
                 }
@@ -44,8 +50,8 @@ public final class JsonScalars {
     private JsonScalars() {}
 
     public static void register(Registry registry) {
-        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMINCRBY, Math::addExact, Double::sum));
-        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMMULTBY, Math::multiplyExact, (a, b) -> a * b));
+        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMINCRBY, BigInteger::add, Double::sum));
+        add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMMULTBY, BigInteger::multiply, (a, b) -> a * b));
         add(registry, new Arithmetic(KeyspaceEvent.JSON_NUMPOWBY, JsonScalars::power, Math::pow));
         registry.add("json.toggle", 3, GROW, Keys.ONE, define(JsonScalars::toggle));
         registry.add("json.strappend", -3, GROW, Keys.ONE, define(JsonScalars::append));
@@ -55,11 +61,11 @@ public final class JsonScalars {
         registry.add(arithmetic.event.text(), 4, GROW, Keys.ONE, define(call -> calculate(call, arithmetic)));
     }
 
-    private static long power(long base, long exponent) {
-        if (exponent < 0) {
-            throw new ArithmeticException("the exponent is negative");
+    private static BigInteger power(BigInteger base, BigInteger exponent) {
+        if (exponent.intValueExact() > Long.SIZE && base.abs().compareTo(BigInteger.ONE) > 0) {
+            throw new ArithmeticException("the power is too large");
         }
-        return LongMath.checkedPow(base, Math.toIntExact(exponent));
+        return base.pow(exponent.intValueExact());
     }
 
     /** In RESP3 the reply is an array of numbers, for both forms of path. In RESP2 it is JSON text. */

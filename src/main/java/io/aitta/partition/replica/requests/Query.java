@@ -5,6 +5,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.proto.record.v1.GetOperation;
+import java.util.ArrayList;
 import java.util.List;
 
 /** What a {@code Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
@@ -45,5 +46,35 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
      * @param arguments the command's name in lower case, and its arguments
      * @param isResp3 whether the reply takes the form that Redis uses in RESP3
      */
-    record Search(List<ByteString> arguments, boolean isResp3, int maxReplyBytes) implements Query {}
+    record Search(List<ByteString> arguments, boolean isResp3, int maxReplyBytes) implements Query {
+
+        private static final ByteString EXEC = ByteString.copyFromUtf8("exec");
+
+        /**
+         * Searches of one index that read the same snapshot. The reply is the array of their replies. The arguments are
+         * "exec", and for each command the number of its words and those words. Since cluster version 4.
+         */
+        public static Search transaction(List<List<ByteString>> commands, boolean isResp3, int maxReplyBytes) {
+            var arguments = new ArrayList<>(List.of(EXEC));
+            for (var command : commands) {
+                arguments.add(ByteString.copyFromUtf8(Integer.toString(command.size())));
+                arguments.addAll(command);
+            }
+            return new Search(arguments, isResp3, maxReplyBytes);
+        }
+
+        public boolean isTransaction() {
+            return arguments.get(0).equals(EXEC);
+        }
+
+        /** The searches of a {@link #transaction}. */
+        public List<Search> parts() {
+            var parts = new ArrayList<Search>();
+            for (int start = 1, end; start < arguments.size(); start = end) {
+                end = start + 1 + Integer.parseInt(arguments.get(start).toStringUtf8());
+                parts.add(new Search(arguments.subList(start + 1, end), isResp3, maxReplyBytes));
+            }
+            return parts;
+        }
+    }
 }

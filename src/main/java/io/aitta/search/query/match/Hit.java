@@ -22,7 +22,7 @@ public final class Hit {
     private final int doc;
     private final long version;
     private final double score;
-    private final float[] distances;
+    private final double[] distances;
 
     /** Null once the next hit has been requested. */
     private @Nullable SegmentValues values;
@@ -30,7 +30,7 @@ public final class Hit {
     /** Null until it is first needed. */
     private @Nullable ByteString key;
 
-    Hit(SegmentValues values, int doc, double score, float[] distances) throws IOException {
+    Hit(SegmentValues values, int doc, double score, double[] distances) throws IOException {
         this.values = values;
         this.doc = doc;
         this.version = values.version(doc);
@@ -56,7 +56,7 @@ public final class Hit {
      * @param index into {@link Matches#distanceNames}
      * @return NaN if the hit is not within that vector range
      */
-    public float distance(int index) {
+    public double distance(int index) {
         return distances[index];
     }
 

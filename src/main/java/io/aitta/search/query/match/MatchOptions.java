@@ -12,11 +12,4 @@ import org.jspecify.annotations.Nullable;
  * @param proximity SLOP and INORDER, for the intersections that have no proximity of their own
  * @param keys INKEYS; null if any key may match
  */
-public record MatchOptions(String language, Proximity proximity, Scorer scorer, @Nullable List<ByteString> keys) {
-
-    /** The scoring functions, under their names in Redis. */
-    public enum Scorer {
-        BM25STD,
-        DOCSCORE
-    }
-}
+public record MatchOptions(String language, Proximity proximity, Scorer scorer, @Nullable List<ByteString> keys) {}

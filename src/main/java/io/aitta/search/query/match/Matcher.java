@@ -2,6 +2,7 @@ package io.aitta.search.query.match;
 
 import io.aitta.search.query.syntax.Node.Proximity;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -12,9 +13,14 @@ interface Matcher {
 
     boolean matches(int doc) throws IOException;
 
-    /** @param lengthNorm see {@link Bm25#lengthNorm} */
-    default double score(double lengthNorm) throws IOException {
+    /** @param norm see {@link Scorer#norm} */
+    default double score(Scorer scorer, double norm) throws IOException {
         return 0;
+    }
+
+    /** How far apart the parts of the query are in the document: at least 1. */
+    default int spread(Spread spread) throws IOException {
+        return 1;
     }
 
     /** Adds the positions of the matching words. */
@@ -49,12 +55,17 @@ interface Matcher {
         }
 
         @Override
-        public double score(double lengthNorm) throws IOException {
+        public double score(Scorer scorer, double norm) throws IOException {
             double sum = 0;
             for (var child : children) {
-                sum += child.score(lengthNorm);
+                sum += child.score(scorer, norm);
             }
             return sum;
+        }
+
+        @Override
+        public int spread(Spread spread) throws IOException {
+            return spread.of(children);
         }
 
         @Override
@@ -92,12 +103,21 @@ interface Matcher {
         }
 
         @Override
-        public double score(double lengthNorm) throws IOException {
+        public double score(Scorer scorer, double norm) throws IOException {
             double sum = 0;
             for (int i = 0; i < count; i++) {
-                sum += matching[i].score(lengthNorm);
+                double score = matching[i].score(scorer, norm);
+                sum = scorer == Scorer.DISMAX ? Math.max(sum, score) : sum + score;
             }
             return weight * sum;
+        }
+
+        @Override
+        public int spread(Spread spread) throws IOException {
+            // A union of one child only gives that child a weight, or makes it optional.
+            return children.size() == 1 && count == 1
+                    ? matching[0].spread(spread)
+                    : spread.of(Arrays.asList(matching).subList(0, count));
         }
 
         @Override

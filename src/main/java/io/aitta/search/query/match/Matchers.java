@@ -27,7 +27,10 @@ final class Matchers {
     private final Proximity defaultProximity;
     private final Vocabulary vocabulary;
     private final Translator translator;
-    private final Bm25 bm25;
+    private final Scorer function;
+    private final TextStatistics statistics;
+    private final Spread spread;
+    private final double documentScore;
     private final IdentityHashMap<Node, Weight> weights = new IdentityHashMap<>();
 
     /** The number of the segment whose matchers hold {@link #heldBytes}. */
@@ -35,7 +38,7 @@ final class Matchers {
 
     private long heldBytes;
 
-    Matchers(IndexView view, IndexSearcher searcher, QueryBudget budget, MatchOptions options) throws IOException {
+    Matchers(IndexView view, IndexSearcher searcher, QueryBudget budget, MatchOptions options) {
         this.searcher = searcher;
         this.budget = budget;
         this.defaultProximity = options.proximity();
@@ -46,15 +49,20 @@ final class Matchers {
                 defaultProximity,
                 this::proximity,
                 view.reader().maxDoc());
-        this.bm25 = new Bm25(view);
+        this.function = options.scorer();
+        this.statistics = new TextStatistics(view);
+        this.spread = new Spread(budget::hold);
+        this.documentScore = function == Scorer.DISMAX ? 1 : view.schema().score();
     }
 
     Translator translator() {
         return translator;
     }
 
-    Bm25 bm25() {
-        return bm25;
+    /** @param matcher is from {@link #scoring}, and has just matched the document */
+    double score(Matcher matcher, SegmentValues values, int doc) throws IOException {
+        double score = documentScore * matcher.score(function, function.norm(statistics, values, doc));
+        return function.prefersCloseWords() ? score / matcher.spread(spread) : score;
     }
 
     /** A matcher that may only be asked about documents that match the node. */
@@ -110,14 +118,18 @@ final class Matchers {
             var alternatives = vocabulary.of(node);
             boolean hasPositions = needsPositions && node instanceof Node.Word;
             return hasPositions || alternatives.get(0).terms().size() <= MAX_SCORED_TERMS
-                    ? terms(alternatives, segment, hasPositions)
+                    ? terms(
+                            alternatives,
+                            segment,
+                            hasPositions || (function.prefersCloseWords() && node instanceof Node.Word))
                     : asOneTerm(filter(node, segment, isCertain));
         } else if (node instanceof Node.Not not && !isCertain) {
             var child = build(not.child(), segment, false, false);
             return doc -> !child.matches(doc);
         }
         var filter = filter(node, segment, isCertain);
-        return node == Node.Constant.ALL ? asOneTerm(filter) : filter;
+        boolean isRange = node instanceof Node.Range || node instanceof Node.Circle;
+        return node == Node.Constant.ALL || (isRange && function != Scorer.BM25STD) ? asOneTerm(filter) : filter;
     }
 
     private Matcher all(
@@ -163,7 +175,8 @@ final class Matchers {
                     }
                 }
                 if (!postings.isEmpty()) {
-                    double rarity = bm25.rarity(term, alternatives.countedIn());
+                    double rarity = function.rarity(
+                            statistics.documents(), statistics.documentsWith(term, alternatives.countedIn()));
                     matchers.add(new TermMatcher(postings, rarity, needsPositions ? new Positions(this::hold) : null));
                 }
             }
@@ -202,8 +215,8 @@ final class Matchers {
             }
 
             @Override
-            public double score(double lengthNorm) {
-                return Bm25.score(1, 1, lengthNorm);
+            public double score(Scorer scorer, double norm) {
+                return scorer.score(1, 1, norm);
             }
         };
     }

@@ -27,10 +27,10 @@ import org.apache.lucene.search.TermInSetQuery;
  */
 public final class Matches {
 
-    private static final float[] NO_DISTANCES = {};
+    private static final double[] NO_DISTANCES = {};
 
     /** A distance that hits get under a name. For a KNN clause, the radius is infinite. */
-    private record Yield(String name, TargetVector target, float radius) {}
+    private record Yield(String name, TargetVector target, double radius) {}
 
     private final IndexView view;
     private final QueryBudget budget;
@@ -52,12 +52,12 @@ public final class Matches {
         this.scan = new Scan(view.reader(), budget);
         if (root instanceof Node.Nearest nearest) {
             var target = new TargetVector(nearest.field(), nearest.vector(), budget);
-            addYield(new Yield(nearest.distanceName(), target, Float.POSITIVE_INFINITY));
+            addYield(new Yield(nearest.distanceName(), target, Double.POSITIVE_INFINITY));
         }
         visit(filter, node -> {
             if (node instanceof Node.VectorRange range && range.distanceName() != null) {
                 var target = new TargetVector(range.field(), range.vector(), budget);
-                addYield(new Yield(range.distanceName(), target, (float) range.radius()));
+                addYield(new Yield(range.distanceName(), target, target.rounded(range.radius())));
             }
         });
     }
@@ -161,9 +161,7 @@ public final class Matches {
 
     private Hits.Reader hitsIn(LeafReaderContext segment, Matchers matchers, boolean needsScores) throws IOException {
         var values = new SegmentValues(segment.reader(), view.schema().fields().size());
-        var scoring = needsScores && options.scorer() == MatchOptions.Scorer.BM25STD
-                ? matchers.scoring(filter, segment)
-                : null;
+        var scoring = needsScores && options.scorer() != Scorer.DOCSCORE ? matchers.scoring(filter, segment) : null;
         var distances = new ArrayList<TargetVector.Distances>();
         for (var each : yields) {
             distances.add(each.target().in(segment));
@@ -173,12 +171,12 @@ public final class Matches {
             if (scoring != null) {
                 boolean matches = scoring.matches(doc);
                 Invariant.check(matches, "a document that Lucene selects matches the query");
-                score *= scoring.score(matchers.bm25().lengthNorm(values.length(doc)));
+                score = matchers.score(scoring, values, doc);
             }
-            float[] found = yields.isEmpty() ? NO_DISTANCES : new float[yields.size()];
+            double[] found = yields.isEmpty() ? NO_DISTANCES : new double[yields.size()];
             for (int i = 0; i < found.length; i++) {
-                float distance = distances.get(i).to(doc);
-                found[i] = distance <= yields.get(i).radius() ? distance : Float.NaN;
+                double distance = distances.get(i).to(doc);
+                found[i] = distance <= yields.get(i).radius() ? distance : Double.NaN;
             }
             return new Hit(values, doc, score, found);
         };

@@ -9,6 +9,9 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.PriorityQueue;
 import org.apache.lucene.index.LeafReaderContext;
+import org.apache.lucene.search.BooleanClause.Occur;
+import org.apache.lucene.search.BooleanQuery;
+import org.apache.lucene.search.FieldExistsQuery;
 import org.apache.lucene.search.KnnFloatVectorQuery;
 import org.apache.lucene.search.MatchAllDocsQuery;
 import org.apache.lucene.search.Query;
@@ -22,7 +25,7 @@ final class Neighbors {
     /** The heap size of a candidate in the queues of Lucene, and of this class. */
     private static final int CANDIDATE_BYTES = 96;
 
-    private record Neighbor(int doc, float distance, long version) {}
+    private record Neighbor(int doc, double distance, long version) {}
 
     private static final Comparator<Neighbor> NEAREST_FIRST =
             Comparator.comparingDouble(Neighbor::distance).thenComparingLong(Neighbor::version);
@@ -49,6 +52,7 @@ final class Neighbors {
                 && !clause.isExact()
                 && candidates < view.reader().numDocs()) {
             scan.forEach(searchGraph(filter, candidates), this::offerIn);
+            scanCopies(filter);
         }
         // A graph may have unreachable nodes, for example among equal vectors.
         if (nearest.size() < clause.count()) {
@@ -56,6 +60,17 @@ final class Neighbors {
             scan.forEach(filter, this::offerIn);
         }
         return nearest.stream().mapToInt(Neighbor::doc).sorted().toArray();
+    }
+
+    private void scanCopies(Query filter) throws IOException {
+        String name = Fields.copies(clause.field());
+        if (view.reader().leaves().stream()
+                .anyMatch(segment -> segment.reader().getFieldInfos().fieldInfo(name) != null)) {
+            var copies = new BooleanQuery.Builder()
+                    .add(new FieldExistsQuery(name), Occur.FILTER)
+                    .add(filter, Occur.FILTER);
+            scan.forEach(copies.build(), this::offerIn);
+        }
     }
 
     private int[] searchGraph(Query filter, int candidates) throws IOException {
@@ -71,7 +86,9 @@ final class Neighbors {
                 target.elements(),
                 candidates,
                 filter instanceof MatchAllDocsQuery ? null : filter);
-        var found = scan.searcher().search(query, clause.count()).scoreDocs;
+        // The graph has rounded vectors, so the exact distances of FLOAT64 may rank its candidates differently.
+        int count = clause.field().vector().hasDoubles() ? candidates : clause.count();
+        var found = scan.searcher().search(query, count).scoreDocs;
         budget.checkTime();
         return Arrays.stream(found).mapToInt(hit -> hit.doc).sorted().toArray();
     }
@@ -80,9 +97,10 @@ final class Neighbors {
         var distances = target.in(segment);
         var values = new SegmentValues(segment.reader(), 0);
         return doc -> {
-            float distance = distances.to(doc);
+            double distance = distances.to(doc);
             boolean isFull = nearest.size() == clause.count();
-            if (Float.isNaN(distance) || (isFull && distance > nearest.element().distance())) {
+            if (Double.isNaN(distance)
+                    || (isFull && distance > nearest.element().distance())) {
                 return;
             }
             nearest.add(new Neighbor(segment.docBase + doc, distance, values.version(doc)));

@@ -39,6 +39,26 @@ final class Positions {
         }
     }
 
+    boolean isEmpty() {
+        return size == 0;
+    }
+
+    /** The smallest distance between a position of this list and one of another. Sorts both lists. */
+    int distanceTo(Positions other) {
+        Arrays.sort(positions, 0, size);
+        Arrays.sort(other.positions, 0, other.size);
+        int distance = Integer.MAX_VALUE;
+        for (int i = 0, j = 0; i < size && j < other.size; ) {
+            distance = Math.min(distance, Math.abs(positions[i] - other.positions[j]));
+            if (positions[i] < other.positions[j]) {
+                i++;
+            } else {
+                j++;
+            }
+        }
+        return distance;
+    }
+
     /** Whether one position can be chosen from each list that has any, so that the chosen ones have a proximity. */
     static boolean areClose(List<Positions> all, Proximity proximity) {
         var lists = new ArrayList<Positions>(all.size());

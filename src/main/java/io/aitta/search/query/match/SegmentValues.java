@@ -23,6 +23,7 @@ final class SegmentValues {
     private final BinaryDocValues keys;
     private final NumericDocValues versions;
     private final NumericDocValues lengths;
+    private final NumericDocValues maxFrequencies;
 
     /** By the position of the field; null until the field is first read. */
     private final @Nullable SortedNumericDocValues[] numbers;
@@ -34,6 +35,7 @@ final class SegmentValues {
         this.keys = DocValues.getBinary(reader, Fields.KEY);
         this.versions = DocValues.getNumeric(reader, Fields.VERSION);
         this.lengths = DocValues.getNumeric(reader, TextFields.LENGTH);
+        this.maxFrequencies = DocValues.getNumeric(reader, TextFields.MAX_FREQUENCY);
         this.numbers = new SortedNumericDocValues[fields];
         this.sortKeys = new SortedDocValues[fields];
     }
@@ -50,6 +52,11 @@ final class SegmentValues {
 
     long length(int doc) throws IOException {
         return lengths.advanceExact(doc) ? lengths.longValue() : 0;
+    }
+
+    /** As in Redis, 1 for a document without text. */
+    long maxFrequency(int doc) throws IOException {
+        return maxFrequencies.advanceExact(doc) ? maxFrequencies.longValue() : 1;
     }
 
     /** In ascending order. */

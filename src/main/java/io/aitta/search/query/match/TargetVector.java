@@ -8,8 +8,11 @@ import io.aitta.search.fields.Fields;
 import io.aitta.search.fields.QueryBudget;
 import io.aitta.search.fields.Vectors;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import org.apache.lucene.index.DocValues;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.util.VectorUtil;
+import org.jspecify.annotations.Nullable;
 
 /** The vector of a query, and its distances to the vectors of documents, as Redis defines them. */
 final class TargetVector {
@@ -17,19 +20,25 @@ final class TargetVector {
     /** Is asked about the documents of one segment, in ascending order. */
     interface Distances {
         /** Returns NaN if the document has no vector. */
-        float to(int doc) throws IOException;
+        double to(int doc) throws IOException;
     }
 
     private final SchemaField field;
     private final QueryBudget budget;
     private final float[] elements;
 
+    /** Null unless the field is FLOAT64. */
+    private final @Nullable ByteBuffer doubles;
+
     TargetVector(SchemaField field, ByteString blob, QueryBudget budget) {
         this.field = field;
         this.budget = budget;
-        budget.hold(2L * Float.BYTES * field.vector().dimensions());
+        var options = field.vector();
+        budget.hold(2L * (options.hasDoubles() ? Double.BYTES : Float.BYTES) * options.dimensions());
+        double[] decoded = Vectors.decode(options, blob);
+        this.doubles = options.hasDoubles() ? Vectors.doubles(options, decoded) : null;
         try {
-            this.elements = Vectors.indexed(field.vector(), Vectors.decode(field.vector(), blob));
+            this.elements = Vectors.indexed(options, decoded);
         } catch (IllegalArgumentException e) {
             throw new RedisException("Error parsing vector similarity query: " + e.getMessage());
         }
@@ -39,15 +48,52 @@ final class TargetVector {
         return elements;
     }
 
+    /** Rounds a radius to the precision of the distances. */
+    double rounded(double radius) {
+        return doubles == null ? (float) radius : radius;
+    }
+
     Distances in(LeafReaderContext segment) throws IOException {
-        var vectors = segment.reader().getFloatVectorValues(Fields.value(field));
+        if (doubles != null) {
+            return ofDoubles(segment, doubles);
+        }
+        var values = ofFloats(segment, Fields.value(field));
+        var copies = ofFloats(segment, Fields.copies(field));
+        return doc -> {
+            double distance = values.to(doc);
+            return Double.isNaN(distance) ? copies.to(doc) : distance;
+        };
+    }
+
+    private Distances ofDoubles(LeafReaderContext segment, ByteBuffer target) throws IOException {
+        var vectors = DocValues.getBinary(segment.reader(), Fields.doubles(field));
+        boolean isEuclidean = field.vector().metric() == Metric.L2;
+        return doc -> {
+            if (!vectors.advanceExact(doc)) {
+                return Double.NaN;
+            }
+            budget.checkTime();
+            var value = vectors.binaryValue();
+            var vector = ByteBuffer.wrap(value.bytes, value.offset, value.length);
+            double sum = 0;
+            for (int at = 0; at < value.length; at += Double.BYTES) {
+                double one = target.getDouble(at);
+                double other = vector.getDouble();
+                sum += isEuclidean ? (one - other) * (one - other) : one * other;
+            }
+            return isEuclidean ? sum : 1 - sum;
+        };
+    }
+
+    private Distances ofFloats(LeafReaderContext segment, String name) throws IOException {
+        var vectors = segment.reader().getFloatVectorValues(name);
         if (vectors == null) {
-            return doc -> Float.NaN;
+            return doc -> Double.NaN;
         }
         boolean isEuclidean = field.vector().metric() == Metric.L2;
         return doc -> {
             if ((vectors.docID() < doc ? vectors.advance(doc) : vectors.docID()) != doc) {
-                return Float.NaN;
+                return Double.NaN;
             }
             if (doc % 64 == 0) {
                 budget.checkTime();

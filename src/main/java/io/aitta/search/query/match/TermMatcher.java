@@ -14,7 +14,7 @@ final class TermMatcher implements Matcher {
     private final List<Postings> postings;
     private final double rarity;
 
-    /** Lucene gives out each position once, so they are kept here. Null if no phrase or SLOP needs them. */
+    /** Lucene gives out each position once, so they are kept here. Null if no phrase, SLOP or scorer needs them. */
     private final @Nullable Positions positions;
 
     private int doc = -1;
@@ -41,8 +41,8 @@ final class TermMatcher implements Matcher {
     }
 
     @Override
-    public double score(double lengthNorm) {
-        return Bm25.score(rarity, frequency, lengthNorm);
+    public double score(Scorer scorer, double norm) {
+        return scorer.score(rarity, frequency, norm);
     }
 
     @Override

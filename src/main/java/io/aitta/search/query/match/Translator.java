@@ -150,9 +150,12 @@ final class Translator {
     private Query vectorRange(Node.VectorRange range) {
         holdClause(false);
         var target = new TargetVector(range.field(), range.vector(), budget);
-        return new CheckedQuery(new FieldExistsQuery(Fields.value(range.field())), segment -> {
+        var withVector = new BooleanQuery.Builder()
+                .add(new FieldExistsQuery(Fields.value(range.field())), Occur.SHOULD)
+                .add(new FieldExistsQuery(Fields.copies(range.field())), Occur.SHOULD);
+        return new CheckedQuery(withVector.build(), segment -> {
             var distances = target.in(segment);
-            return doc -> distances.to(doc) <= (float) range.radius();
+            return doc -> distances.to(doc) <= target.rounded(range.radius());
         });
     }
 }

@@ -13,4 +13,17 @@ public interface Column {
     default @Nullable Value shown(Row row) {
         return get(row);
     }
+
+    /** A column of which steps use one value, while the reply shows another. */
+    record Shown(Column used, Column inReply) implements Column {
+        @Override
+        public @Nullable Value get(Row row) {
+            return used.get(row);
+        }
+
+        @Override
+        public @Nullable Value shown(Row row) {
+            return inReply.get(row);
+        }
+    }
 }

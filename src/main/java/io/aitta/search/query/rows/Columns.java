@@ -7,6 +7,7 @@ import io.aitta.kv.redis.RedisException;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 
@@ -80,6 +81,14 @@ public final class Columns {
         int slot = slots++;
         put(name, row -> row.get(slot));
         return slot;
+    }
+
+    /** Removes the property {@code source}, and has the reply show its values for the property {@code name}. */
+    void showInstead(String name, String source) {
+        put(
+                name,
+                new Column.Shown(
+                        Objects.requireNonNull(byName.get(name)), Objects.requireNonNull(byName.remove(source))));
     }
 
     /** From here on rows are groups, which have no properties yet. */

@@ -55,7 +55,7 @@ public final class Documents {
             budget.checkTime();
             budget.hold((long) JsonPath.BYTES_PER_CHARACTER * identifier.length());
             return identifier.startsWith("$") || field != null
-                    ? jsonColumn(JsonPath.parse(identifier), isVerbatim)
+                    ? jsonColumn(JsonPath.parseForSearch(identifier), isVerbatim)
                     : row -> null;
         }
         var hashField = ByteString.copyFromUtf8(identifier);
@@ -82,7 +82,7 @@ public final class Documents {
     }
 
     private Column withShown(Column stored, Column fast) {
-        return listsAllValues ? column(fast, stored::shown) : fast;
+        return listsAllValues ? new Column.Shown(fast, stored::shown) : fast;
     }
 
     /** The index has the values of a JSON array in ascending order, so it cannot tell the first. */
@@ -123,7 +123,7 @@ public final class Documents {
     private Column jsonColumn(JsonPath path, boolean isVerbatim) {
         Column first = row -> path.first(json(row)).map(Documents::valueOf).orElse(null);
         if (listsAllValues) {
-            return column(first, row -> {
+            return new Column.Shown(first, row -> {
                 var values = path.select(json(row));
                 return values.isEmpty()
                         ? null
@@ -132,23 +132,9 @@ public final class Documents {
         }
         return !isVerbatim
                 ? first
-                : column(
+                : new Column.Shown(
                         first,
                         row -> path.first(json(row)).map(Documents::verbatim).orElse(null));
-    }
-
-    private static Column column(Column value, Column shown) {
-        return new Column() {
-            @Override
-            public @Nullable Value get(Row row) {
-                return value.get(row);
-            }
-
-            @Override
-            public @Nullable Value shown(Row row) {
-                return shown.get(row);
-            }
-        };
     }
 
     private static Value valueOf(JsonValue value) {

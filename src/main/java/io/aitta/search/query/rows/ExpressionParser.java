@@ -200,7 +200,7 @@ final class ExpressionParser {
             case "+" -> arithmetic(left, right, Double::sum);
             case "-" -> arithmetic(left, right, (a, b) -> a - b);
             case "*" -> arithmetic(left, right, (a, b) -> a * b);
-            case "/" -> arithmetic(left, right, (a, b) -> b == 0 ? Double.NaN : a / b);
+            case "/" -> arithmetic(left, right, (a, b) -> a / b);
             case "%" -> arithmetic(left, right, (a, b) -> a % b);
             // Java and C disagree about the powers of 1 and -1.
             default ->

@@ -17,6 +17,9 @@ public final class Grouper implements Stage {
 
     private static final int REDUCER_BYTES = 96;
 
+    /** Ends the name of a property that only this class uses. */
+    private static final String SHOWN = "\0shown";
+
     /** A REDUCE clause. */
     public record Reduction(String function, List<String> arguments, String name) {}
 
@@ -25,8 +28,9 @@ public final class Grouper implements Stage {
     private final List<Reducers.Factory> reducers = new ArrayList<>();
 
     /** @param columns are replaced by those of the groups */
-    public Grouper(List<String> names, List<Reduction> reductions, Columns columns, QueryBudget budget) {
+    public Grouper(List<String> names, List<Reduction> clauses, Columns columns, QueryBudget budget) {
         this.budget = budget;
+        var reductions = withShownValues(names, clauses, columns);
         for (String name : names) {
             keys.add(columns.find(name).orElseThrow(() -> new RedisException("No such property `" + name + "`")));
         }
@@ -40,6 +44,21 @@ public final class Grouper implements Stage {
             }
             columns.addComputed(name);
         }
+        names.stream()
+                .filter(name -> columns.has(name + SHOWN))
+                .forEach(name -> columns.showInstead(name, name + SHOWN));
+    }
+
+    /** In dialect 3, rows are grouped by the first value of a JSON path, and a group shows all values of its first row. */
+    private static List<Reduction> withShownValues(List<String> names, List<Reduction> clauses, Columns columns) {
+        var all = new ArrayList<>(clauses);
+        for (String name : names) {
+            if (columns.find(name).orElse(null) instanceof Column.Shown column) {
+                columns.put(name + SHOWN, column.inReply());
+                all.add(new Reduction("FIRST_VALUE", List.of("@" + name + SHOWN), name + SHOWN));
+            }
+        }
+        return all;
     }
 
     @Override

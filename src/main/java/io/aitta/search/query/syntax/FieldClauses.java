@@ -56,11 +56,11 @@ final class FieldClauses {
     /** Several words are one tag, with a space between them. */
     private ByteString tag() {
         if (tokens.peek().kind() == Kind.QUOTED || tokens.peek().form() != Form.EXACT) {
-            return tokens.value(tokens.next());
+            return tokens.term(tokens.next());
         }
-        var text = tokens.value(tokens.plain());
+        var text = tokens.term(tokens.plain());
         while (tokens.peek().isPlain()) {
-            text = text.concat(SPACE).concat(tokens.value(tokens.next()));
+            text = text.concat(SPACE).concat(tokens.term(tokens.next()));
         }
         return text;
     }

@@ -207,6 +207,10 @@ final class Lexer {
         return bytes(plain.toString());
     }
 
+    static ByteString unescape(ByteString text) {
+        return unescape(text.toString(StandardCharsets.ISO_8859_1));
+    }
+
     static ByteString bytes(String text) {
         return ByteString.copyFrom(text, StandardCharsets.ISO_8859_1);
     }

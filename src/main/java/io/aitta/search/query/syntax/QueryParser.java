@@ -161,7 +161,7 @@ public final class QueryParser {
     }
 
     private Word word(Token token, Form form) {
-        return new Word(Tokenizer.normalize(tokens.text(token)), form, scope);
+        return new Word(Tokenizer.normalize(tokens.term(token).toStringUtf8()), form, scope);
     }
 
     private Node fuzzy() {
@@ -188,7 +188,7 @@ public final class QueryParser {
         }
         if (!isLegacy && quoted.text().matches("\\$\\w++")) {
             // Quotes around a parameter only turn stemming off.
-            var value = context.parameter(quoted.text().substring(1));
+            var value = Lexer.unescape(context.parameter(quoted.text().substring(1)));
             return new Word(Tokenizer.normalize(value.toStringUtf8()), Form.EXACT, scope);
         }
         var words = new ArrayList<Node>();

@@ -75,6 +75,11 @@ final class Tokens {
         return context.parameter(Lexer.unescape(token.text()).toStringUtf8());
     }
 
+    /** Like {@link #value}, for a word or a tag. As in Redis, its escapes also count in the value of a parameter. */
+    ByteString term(Token token) {
+        return token.isParameter() && token.form() != Node.Form.WILDCARD ? Lexer.unescape(value(token)) : value(token);
+    }
+
     String text(Token token) {
         return value(token).toStringUtf8();
     }

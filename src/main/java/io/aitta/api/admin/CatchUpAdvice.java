@@ -10,6 +10,9 @@ public final class CatchUpAdvice {
     /** The advised figures are this many times better than the bare minimum, because rates vary. */
     private static final int MARGIN = 2;
 
+    /** A primary retains entries for a replica that takes them 4/3 as fast as they are written. The rest is for variation. */
+    private static final double MIN_LEAD = 1.5;
+
     private CatchUpAdvice() {}
 
     /** The rate of writes, in bytes per second, at which the next snapshot succeeds. */
@@ -17,7 +20,12 @@ public final class CatchUpAdvice {
         return (long) (Math.min((double) report.getReceiveRate(), budgetBytes / transferSeconds(report)) / MARGIN);
     }
 
-    /** The binlog budget with which the next snapshot succeeds, if the replica receives faster than clients write. */
+    /** Whether more binlog helps. A replica that is barely faster than the writes would take too long to reduce its lag. */
+    public static boolean outrunsWrites(CatchUpReport report) {
+        return report.getReceiveRate() > MIN_LEAD * report.getDemand();
+    }
+
+    /** The binlog budget with which the next snapshot succeeds, if the replica {@link #outrunsWrites}. */
     public static long safeBudgetBytes(CatchUpReport report) {
         return (long) (MARGIN * report.getDemand() * transferSeconds(report));
     }
@@ -54,7 +62,7 @@ public final class CatchUpAdvice {
                         safeKib)
                 : "Pause the partition's writes until the replica has caught up";
         long neededBytes = safeBudgetBytes(report);
-        if (report.getReceiveRate() <= report.getDemand()) {
+        if (!outrunsWrites(report)) {
             advice += ". To keep up with the present writes, the replica needs a faster link or disk, or a higher"
                     + " aitta.replica.snapshot-bandwidth on both nodes";
         } else if (neededBytes > budgetBytes) {

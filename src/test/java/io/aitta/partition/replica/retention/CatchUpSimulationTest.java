@@ -53,6 +53,12 @@ class CatchUpSimulationTest {
         run(650, Bug.NONE);
     }
 
+    /** The receiver is 1 % faster than the writes. More binlog was advised, and did not help. */
+    @Test
+    void theAdviceHelpsAReceiverThatIsBarelyFasterThanTheWrites() {
+        run(22_246_166, Bug.NONE);
+    }
+
     private static void run(long seed, Bug planted) {
         new CatchUpWorld(seed, planted).randomize().run(WORLD_SECONDS);
     }

@@ -168,7 +168,7 @@ final class CatchUpWorld {
             var report = CatchUps.reportOf(lastComplaint);
             int weakness = bug == Bug.ADVICE_IS_TOO_WEAK ? 100 : 1;
             long neededBytes = CatchUpAdvice.safeBudgetBytes(report);
-            if (report.getReceiveRate() > report.getDemand() && neededBytes > budget && random.nextBoolean()) {
+            if (CatchUpAdvice.outrunsWrites(report) && neededBytes > budget && random.nextBoolean()) {
                 budget = Math.max(budget, neededBytes / weakness);
             } else {
                 demand = Math.min(demand, weakness * CatchUpAdvice.safeWriteRate(report, budget));

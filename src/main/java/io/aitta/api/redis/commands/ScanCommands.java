@@ -132,23 +132,17 @@ public final class ScanCommands {
     }
 
     /**
-     * Like {@link #visitAll}, but the keys are those of one instant, or the command fails.
+     * Like {@link #visitAll}, but the keys are those of one instant.
      *
-     * @param advice what to do instead, for the error message
+     * @return false if the table is written too often for that; the visitor has then seen nothing
      */
-    static CompletableFuture<Void> visitOneState(
-            Request request, KeySpan span, String advice, Consumer<List<Row>> visitor) {
+    static CompletableFuture<Boolean> visitOneState(Request request, KeySpan span, Consumer<List<Row>> visitor) {
         var scan = new AtomicKeyScan(reader(request, ReadLevel.STRONG), span, MAX_ROWS, PAGE_BYTES);
         return scan.open(request.services.deadline())
-                .thenCompose(isOpen -> {
-                    if (!isOpen) {
-                        throw RedisException.limit(
-                                "the table is split, too large to lock, and written too often to read one"
-                                        + " state of all its keys: " + advice);
-                    }
-                    return repeatWhile(() -> !scan.hasEnded(), () -> scan.read(request.services.deadline())
-                            .thenAccept(visitor));
-                })
+                .thenCompose(isOpen -> repeatWhile(
+                                () -> isOpen && !scan.hasEnded(),
+                                () -> scan.read(request.services.deadline()).thenAccept(visitor))
+                        .thenApply(done -> isOpen))
                 .whenComplete((done, failure) -> scan.release())
                 .toCompletableFuture();
     }
@@ -158,14 +152,18 @@ public final class ScanCommands {
         return !request.table().isRedisCluster() && request.client.readLevel() == ReadLevel.STRONG;
     }
 
-    /** Whether a command on few keys runs at the coordinator, whose locks give it one state however busy the table is. */
-    static boolean needsCoordinator(Request request) {
-        return request.table().isSplitSingleRedis() && needsOneState(request);
-    }
-
-    /** Whether the coordinator may read so many keys. More keys are read by {@link #visitOneState}. */
-    static boolean fitsCoordinator(Estimate size) {
-        return size.keys() <= MAX_LOCKED_KEYS && scannedBytes(size) <= MAX_LOCKED_BYTES;
+    /**
+     * Plans KEYS or DBSIZE at the coordinator, whose locks give it one state however busy the table is. All other requests
+     * wait meanwhile, so this is the last resort.
+     *
+     * @param advice what to do if the keys are too many, for the error message
+     */
+    static Plan withTableLocked(Request request, Estimate size, String advice) {
+        if (size.keys() > MAX_LOCKED_KEYS || scannedBytes(size) > MAX_LOCKED_BYTES) {
+            throw RedisException.limit("the table is split, too large to lock, and written too often to read one"
+                    + " state of all its keys: " + advice);
+        }
+        return CommandPlanner.plan(request, DataCommands.named(request.command.name()));
     }
 
     /** A scan reads the values too, except for the chunks of large strings. */
@@ -176,17 +174,6 @@ public final class ScanCommands {
     public static Plan keys(Request request) {
         var pattern = new Glob(request.raw(1));
         var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
-        if (!needsCoordinator(request)) {
-            return keysInSnapshots(request, pattern, span);
-        }
-        return new Plan.Later(() -> reader(request, ReadLevel.STRONG)
-                .count(span, request.services.deadline())
-                .thenApply(size -> fitsCoordinator(size)
-                        ? CommandPlanner.plan(request, DataCommands.named("keys"))
-                        : keysInSnapshots(request, pattern, span)));
-    }
-
-    private static Plan keysInSnapshots(Request request, Glob pattern, KeySpan span) {
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
         var matcher = pattern.limitedMatcher();
@@ -199,11 +186,16 @@ public final class ScanCommands {
             }
             request.requireReplyFits(bytes.get());
         };
-        boolean needsOneState = needsOneState(request);
-        return new Plan.Async(() -> (needsOneState
-                        ? visitOneState(request, span, KEYS_ADVICE, visitor)
-                        : visitAll(request, request.client.readLevel(), span, visitor))
-                .thenApply(done -> Reply.bulks(found)));
+        if (!needsOneState(request)) {
+            return new Plan.Async(() ->
+                    visitAll(request, request.client.readLevel(), span, visitor).thenApply(done -> Reply.bulks(found)));
+        }
+        return new Plan.Later(() -> visitOneState(request, span, visitor)
+                .thenCompose(isDone -> isDone
+                        ? CompletableFuture.<Plan>completedFuture(Reply.bulks(found))
+                        : reader(request, ReadLevel.STRONG)
+                                .count(span, request.services.deadline())
+                                .thenApply(size -> withTableLocked(request, size, KEYS_ADVICE))));
     }
 
     public static Plan randomKey(Request request) {

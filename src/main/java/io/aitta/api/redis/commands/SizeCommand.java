@@ -1,11 +1,9 @@
 package io.aitta.api.redis.commands;
 
-import io.aitta.api.redis.CommandPlanner;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
@@ -15,6 +13,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -26,9 +25,8 @@ import org.jspecify.annotations.Nullable;
  * arrive during a scan share the following scan.
  *
  * <p>The store keeps no count, because every SET would then have to read whether its key exists. So a table that is too
- * large to scan gets an error, unless the operator has chosen estimates. A small table that has several partitions and
- * presents itself as a single Redis is counted by its coordinator, so that the count is that of one state. A larger one
- * is counted in one state too, or gets an error. Thread-safe.
+ * large to scan gets an error, unless the operator has chosen estimates. A table that has several partitions and
+ * presents itself as a single Redis is counted in one state, or gets an error. Thread-safe.
  */
 public final class SizeCommand {
     /**
@@ -52,7 +50,7 @@ public final class SizeCommand {
      * The scans in progress. The value is the result of the following scan, or null
      * while nobody waits for one. Guarded by {@code this}.
      */
-    private final Map<Count, @Nullable CompletableFuture<Long>> nextScans = new HashMap<>();
+    private final Map<Count, @Nullable CompletableFuture<OptionalLong>> nextScans = new HashMap<>();
 
     /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */
     public SizeCommand(boolean estimates) {
@@ -70,15 +68,18 @@ public final class SizeCommand {
         boolean needsOneState = ScanCommands.needsOneState(request);
         if (estimates && !total.exact()) {
             return CompletableFuture.completedFuture(Reply.integer(total.keys()));
-        } else if (ScanCommands.needsCoordinator(request) && ScanCommands.fitsCoordinator(total)) {
-            return CompletableFuture.completedFuture(CommandPlanner.plan(request, DataCommands.named("dbsize")));
-        } else if (total.exact() && (partitions == 1 || estimates || !needsOneState)) {
+
+        } else if (total.exact() && (partitions == 1 || !needsOneState)) {
             return CompletableFuture.completedFuture(Reply.integer(total.keys()));
         } else if (isTooLargeToScan(total, request.services.node().deadline())) {
             throw tooManyKeys(total);
         }
         return joinNextScan(new Count(request.table().id(0), needsOneState), request)
-                .thenApply(Reply::integer);
+                .thenApply(keys -> keys.isPresent()
+                        ? Reply.integer(keys.getAsLong())
+                        : estimates
+                                ? Reply.integer(total.keys())
+                                : ScanCommands.withTableLocked(request, total, ADVICE));
     }
 
     private static RedisException tooManyKeys(Estimate total) {
@@ -93,21 +94,21 @@ public final class SizeCommand {
 
     /**
      * Returns the result of a scan that starts now, or after the one in progress. A new caller cannot share the scan in
-     * progress, because that scan may miss the caller's latest writes.
+     * progress, because that scan may miss the caller's latest writes. The result is empty if the scan has found no one state.
      */
-    private CompletableFuture<Long> joinNextScan(Count count, Request request) {
+    private CompletableFuture<OptionalLong> joinNextScan(Count count, Request request) {
         synchronized (this) {
             if (nextScans.containsKey(count)) {
                 return nextScans.computeIfAbsent(count, nobodyWaits -> new CompletableFuture<>());
             }
             nextScans.put(count, null);
         }
-        var result = new CompletableFuture<Long>();
+        var result = new CompletableFuture<OptionalLong>();
         scan(count, request, result);
         return result;
     }
 
-    private void scan(Count count, Request request, CompletableFuture<Long> result) {
+    private void scan(Count count, Request request, CompletableFuture<OptionalLong> result) {
         long deadlineNanos = request.services.deadline();
         var keys = new AtomicLong();
         Consumer<List<Row>> visitor = rows -> {
@@ -117,12 +118,13 @@ public final class SizeCommand {
         CompletableFuture.completedFuture(null)
                 .thenComposeAsync(
                         begun -> count.needsOneState
-                                ? ScanCommands.visitOneState(request, KeySpan.ALL, ADVICE, visitor)
-                                : ScanCommands.visitAll(request, ReadLevel.STRONG, KeySpan.ALL, visitor),
+                                ? ScanCommands.visitOneState(request, KeySpan.ALL, visitor)
+                                : ScanCommands.visitAll(request, ReadLevel.STRONG, KeySpan.ALL, visitor)
+                                        .thenApply(done -> true),
                         request.services.steps().tasks())
-                .whenComplete((done, failure) -> {
+                .whenComplete((isDone, failure) -> {
                     if (failure == null) {
-                        result.complete(keys.get());
+                        result.complete(isDone ? OptionalLong.of(keys.get()) : OptionalLong.empty());
                     } else {
                         result.completeExceptionally(failure);
                     }

@@ -64,7 +64,7 @@ class CachedRows {
 
     private final RowCache cache;
     private final Engine engine;
-    private final long id;
+    final long id;
     private final byte[] applyStateKey;
 
     /** Held while the replica's rows in RocksDB change. */

@@ -6,8 +6,9 @@ import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.aitta.common.PartitionId;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -107,7 +108,10 @@ class RowCache {
     private final long maxDirtyBytes;
     private final long maxCleanBytes;
     private final Executor background;
-    private final Set<CachedRows> replicas = ConcurrentHashMap.newKeySet();
+
+    /** Sorted, so that a seed of the simulator repeats the order of write-backs. */
+    private final Set<CachedRows> replicas = new ConcurrentSkipListSet<>(Comparator.comparingLong(rows -> rows.id));
+
     private final AtomicLong lastReplica = new AtomicLong();
     private final AtomicLong dirtyBytes = new AtomicLong();
 

@@ -91,6 +91,10 @@ final class CacheWorld implements AutoCloseable {
     }
 
     private static final int CACHE_BYTES = 32 << 10;
+
+    /** The dirty bytes of an entry without a large value. Unpacking a hash takes the most, about 2,100. */
+    private static final int MAX_SMALL_ENTRY_BYTES = 2_500;
+
     private static final HexFormat HEX = HexFormat.of();
 
     /** What follows the bucket in the keys of a stream's rows: their type, and the start of the stream's name. */
@@ -126,6 +130,7 @@ final class CacheWorld implements AutoCloseable {
     private final Map<PartitionId, Model> models = new LinkedHashMap<>();
     private Step step = Step.WRITE;
     private boolean interleavesWriteBack;
+    private boolean isWritingMeanwhile;
     private int lastStreamId;
 
     CacheWorld(long seed, Bug planted, Path directory) {
@@ -134,15 +139,17 @@ final class CacheWorld implements AutoCloseable {
         this.directory = directory;
         engine = Engine.open(directory.resolve("live"), 1 << 20, 64 << 20, new Corruption());
         // Most visits load a range, and a short one, so that ranges end in the middle of a collection.
+        // Caffeine evicts at random, so its misses must not draw from the generator of the steps.
+        var ofRanges = new Random(seed);
         var admission = new RangeAdmission() {
             @Override
             boolean admitsMiss(RowCache.Key collection) {
-                return random.nextInt(4) > 0;
+                return ofRanges.nextInt(4) > 0;
             }
 
             @Override
             int rowsAhead() {
-                return 1 + random.nextInt(4);
+                return 1 + ofRanges.nextInt(4);
             }
         };
         var cache = new RowCache(engine, CACHE_BYTES, background::add, admission) {
@@ -567,12 +574,17 @@ final class CacheWorld implements AutoCloseable {
 
         @Override
         void store(DirtyRows rows) throws RocksDBException {
+            assertThat(isWritingMeanwhile)
+                    .as("a write-back within a write-back, which no real thread does")
+                    .isFalse();
             // An entry that found no memory would wait for this write-back, on the same thread. So would one that is
             // written through, such as the EXPIRE of a large string, which repeats the string.
             if (interleavesWriteBack
-                    && store.statistics().rowCache().dirtyBytes() < CACHE_BYTES / 5
+                    && store.statistics().rowCache().dirtyBytes() < CACHE_BYTES / 4 - MAX_SMALL_ENTRY_BYTES
                     && !hasLargeString(partition)) {
+                isWritingMeanwhile = true;
                 CacheWorld.this.write(partition, "meanwhile");
+                isWritingMeanwhile = false;
                 checkReads(partition);
             }
             if (step == Step.STREAM_WRITE_BACK) {

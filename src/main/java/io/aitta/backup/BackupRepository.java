@@ -44,6 +44,7 @@ public final class BackupRepository implements Closeable {
     /** The lock of the process that makes a numbered backup. */
     static final String LOCK = "lock";
 
+    private static final String PROBE = "write-probe";
     private static final String INCREMENT = ".increment.json";
     private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}(\\.increment)?\\.json");
     private static final Pattern DIRECTORY = Pattern.compile("\\d{6,9}-[0-9a-f]{12}");
@@ -177,6 +178,22 @@ public final class BackupRepository implements Closeable {
         if (!stored.equals(clusterId)) {
             throw new BackupException.Mismatch("'" + location() + "' has backups of cluster " + stored
                     + ", and this is cluster " + clusterId + "; each cluster needs a directory or prefix of its own");
+        }
+    }
+
+    /** Throws unless a backup of this cluster could begin here now. */
+    @SuppressWarnings("try") // The lock is only held.
+    public void checkWritable(String clusterId) throws IOException {
+        catalog().manifests().forEach(manifest -> checkCluster(manifest.clusterId(), clusterId));
+        try (var lock = storage.lock(LOCK).orElse(null);
+                var upload = storage.create(PROBE)) {
+            upload.write(new byte[1]);
+            upload.commit();
+        }
+        try {
+            storage.delete(PROBE);
+        } catch (IOException | BackupException forbidden) {
+            // A backup needs no permission to delete, and the file does no harm.
         }
     }
 

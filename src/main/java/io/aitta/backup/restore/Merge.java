@@ -80,8 +80,11 @@ public final class Merge {
      * @throws AittaException if the cluster does not accept a request
      */
     public Result run() throws IOException {
-        // An unreadable location or a silent node should not cost a pause.
+        // An unusable location or a silent node should not cost a pause.
         var backups = repository.catalog().manifests();
+        if (needsBackup()) {
+            repository.checkWritable(target().clusterId());
+        }
         awaitNodes(0);
         try {
             var paused = send(step(MergeStepKind.MERGE_STEP_KIND_PAUSE).setNextId(id));
@@ -108,6 +111,13 @@ public final class Merge {
             cancelIfPossible();
             throw failure;
         }
+    }
+
+    /** A merge that has replaced its table only reads the location. */
+    private boolean needsBackup() {
+        return target().table(options.table())
+                .filter(table -> table.getPartitions() > 1)
+                .isPresent();
     }
 
     private Manifest find(List<Manifest> backups, String directory) {

@@ -20,6 +20,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -116,7 +117,12 @@ class MergeTest extends BackupFixture {
     }
 
     @Test
-    void aMergeThatFailsEarlyOrIsCancelledLosesNoLaterWrite() {
+    void aMergeThatFailsEarlyOrIsCancelledLosesNoLaterWrite() throws IOException {
+        Path unwritable = Files.createFile(root.resolve("file")).resolve("merge");
+        var rejected = shell.runLine("--timeout 60s table merge 7 " + unwritable + " --grace 1ms --yes");
+        assertThat(rejected.status()).isNotZero();
+        assertThat(rejected.err()).contains(unwritable.getParent().toString()).doesNotContain("paused");
+
         assertThatThrownBy(() -> merge(state -> {
                     throw new BackupException("corrupt");
                 }))

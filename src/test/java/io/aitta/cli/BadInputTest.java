@@ -31,7 +31,9 @@ class BadInputTest {
                 wrong("gte a", "aitta: unknown command 'gte'; did you mean 'get' or 'set'"),
                 wrong("frobnicate", "aitta: unknown command 'frobnicate'; see 'aitta --help'"),
                 wrong("table crate", "aitta table: unknown command 'crate'; did you mean 'create'?"),
-                wrong("table", "aitta table: missing command: one of create, alter, split, list, describe, drop,"),
+                wrong(
+                        "table",
+                        "aitta table: missing command: one of create, alter, split, merge, list, describe, drop,"),
                 wrong("get a --hxe", "aitta get: unknown option '--hxe'; did you mean '--hex'?"),
                 wrong("set a -x", "aitta set: unknown option '-x'"),
                 wrong("set a --zzzzz", "(put -- before a key or value that begins with '-')"),

@@ -39,7 +39,8 @@ class StatisticsTest extends RedisNodeFixture {
     private Map<String, String> info(String section) {
         return ((String) client.call("INFO", section))
                 .lines()
-                .filter(line -> line.contains(":"))
+                // As in Redis, each module has a line with the same name.
+                .filter(line -> line.contains(":") && !line.startsWith("module:"))
                 .map(line -> line.split(":", 2))
                 .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
     }

@@ -349,13 +349,18 @@ public final class RoutingTable {
 
         /** @throws ApiException unless the id is that of the merge in progress, or 0 while there is none */
         public void requireMergeId(long id) {
-            if (id != table.getMerge().getId()) {
+            if (id != 0 && !table.hasMerge()) {
+                // A merge sends no request before all nodes know of it, so a retry would not help.
+                throw ApiException.of(
+                        ErrorReason.MERGE_CONFLICT,
+                        "table '" + name() + "' has no merge in progress, so merge_id must be 0");
+            } else if (id != table.getMerge().getId()) {
                 throw ApiException.of(
                         ErrorReason.TABLE_PAUSED,
                         id == 0
                                 ? "table '" + name() + "' is paused until 'aitta table merge' has completed"
-                                : "another command has cancelled the merge of table '" + name()
-                                        + "' or taken it over, or this node's topology is outdated");
+                                : "another command has taken over the merge of table '" + name()
+                                        + "', or this node's topology is outdated");
             }
         }
 

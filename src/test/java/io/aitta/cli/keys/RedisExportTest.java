@@ -123,8 +123,12 @@ class RedisExportTest extends SingleNodeFixture {
         try (var slow = new GrpcProxy(aitta.endpoint())) {
             var isFirst = new AtomicBoolean(true);
             slow.hangOn(request -> {
-                if (((String) valkey.call("CLIENT", "LIST")).contains("cmd=scan") && isFirst.getAndSet(false)) {
-                    closeIdleConnections();
+                // Retries and other requests wait too, so that the connection is really idle when it is closed.
+                synchronized (isFirst) {
+                    if (((String) valkey.call("CLIENT", "LIST")).contains("cmd=scan") && isFirst.getAndSet(false)) {
+                        closeIdleConnections();
+                        Await.pass(Duration.ofSeconds(1));
+                    }
                 }
                 return false;
             });

@@ -167,6 +167,9 @@ final class RedisStore implements PlainStore, Closeable {
         private List<Optional<VersionedValue>> values;
         private int pendingReplies;
 
+        /** An error among the replies so far; null if there is none. */
+        private ProtocolException error;
+
         Connection() throws IOException {
             command(List.of("SELECT", database));
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true).configureBlocking(false);
@@ -232,7 +235,14 @@ final class RedisStore implements PlainStore, Closeable {
                     .putShort(CRLF);
         }
 
-        synchronized void receive(SelectionKey key) {
+        /** A response sends the next request, perhaps through another store, so completing it under the lock could deadlock. */
+        void receive(SelectionKey key) {
+            read(key).run();
+        }
+
+        /** Returns the step that completes the response, if its replies have all arrived. */
+        private synchronized Runnable read(SelectionKey key) {
+            var awaited = response;
             try {
                 if (channel.read(in) < 0) {
                     throw new EOFException("the server has closed the connection");
@@ -245,13 +255,16 @@ final class RedisStore implements PlainStore, Closeable {
             } catch (IOException e) {
                 key.cancel();
                 idle.remove(this);
-                response.completeExceptionally(e);
-                return;
+                return () -> awaited.completeExceptionally(e);
             }
-            if (pendingReplies == 0) {
-                idle.push(this);
-                response.complete(values);
+            if (pendingReplies > 0) {
+                return () -> {};
             }
+            var received = values;
+            var failure = error;
+            error = null;
+            idle.push(this);
+            return failure == null ? () -> awaited.complete(received) : () -> awaited.completeExceptionally(failure);
         }
 
         /** Consumes one reply. Returns false if it has not arrived completely. */
@@ -278,8 +291,7 @@ final class RedisStore implements PlainStore, Closeable {
                 case '*' -> pendingReplies += number;
                 case '+', ':' -> {}
                 default ->
-                    response.completeExceptionally(
-                            new ProtocolException(new String(bytes, start, lineEnd - start, StandardCharsets.UTF_8)));
+                    error = new ProtocolException(new String(bytes, start, lineEnd - start, StandardCharsets.UTF_8));
             }
             in.position(end);
             return true;

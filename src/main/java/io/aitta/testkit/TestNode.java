@@ -334,7 +334,7 @@ public class TestNode {
     public int awaitExit() {
         try {
             // Not interruptible, because this also cleans up after a test that has timed out.
-            return Uninterruptibles.getUninterruptibly(lastRun().exit(), EXIT_TIMEOUT);
+            return requireNonNull(Uninterruptibles.getUninterruptibly(lastRun().exit(), EXIT_TIMEOUT));
         } catch (TimeoutException e) {
             throw failure("has not exited after " + EXIT_TIMEOUT.toSeconds() + " s");
         } catch (ExecutionException e) {

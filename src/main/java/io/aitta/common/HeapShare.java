@@ -13,7 +13,7 @@ import java.util.Locale;
 public enum HeapShare {
     /** Connections, requests and unsent responses. The default of {@code aitta.limits.memory}. */
     CLIENTS(16),
-    /** Rows that were recently read or written. The default of {@code aitta.store.row-cache}. */
+    /** Rows that are read often, or were just written. It limits the default of {@code aitta.store.row-cache}. */
     ROW_CACHE(8),
     /**
      * Search: open indexes, changed keys that wait to be indexed, and queries. This share is a part of

@@ -14,6 +14,8 @@ import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntities;
@@ -35,6 +37,7 @@ public final class Metrics implements AutoCloseable {
     private final SlowLog slowLog;
     private final Tracing tracing;
     private final int errorsPerSecond;
+    private final Duration longGcPause;
 
     /**
      * @param tracing is closed together with this object
@@ -72,11 +75,21 @@ public final class Metrics implements AutoCloseable {
         replicas = new ReplicaMetrics(registry);
         slowLog = new SlowLog(settings, registry);
         errorsPerSecond = settings.errorsPerSecond();
+        longGcPause = settings.longGcPause();
         this.tracing = tracing;
     }
 
     public LiveHeap liveHeap() {
         return liveHeap;
+    }
+
+    /** The longest garbage collection pause of the last two to three minutes; 0 if it was not long. */
+    public long longGcPauseMillis() {
+        return registry.find("jvm.gc.pause").timers().stream()
+                .mapToLong(pauses -> (long) pauses.max(TimeUnit.MILLISECONDS))
+                .filter(millis -> millis >= longGcPause.toMillis())
+                .max()
+                .orElse(0);
     }
 
     /** The registry, for metrics that are read from state instead of counted. */

@@ -11,12 +11,19 @@ import java.time.Duration;
  * @param tables the maximum number of tables with their own label
  * @param partitions the maximum number of partitions with their own label
  * @param sample the interval at which expensive values are updated
+ * @param longGcPause garbage collection pauses of at least this length are reported
  * @param slowThreshold requests that take at least this long are slow
  * @param slowEntries the maximum number of slow requests that are kept
  * @param errorsPerSecond the maximum number of failed requests that are logged per second
  */
 public record MetricsSettings(
-        int tables, int partitions, Duration sample, Duration slowThreshold, int slowEntries, int errorsPerSecond) {
+        int tables,
+        int partitions,
+        Duration sample,
+        Duration longGcPause,
+        Duration slowThreshold,
+        int slowEntries,
+        int errorsPerSecond) {
     public static MetricsSettings read(Settings settings) {
         ConfigSection metrics = settings.section("aitta.metrics");
         ConfigSection slow = settings.section("aitta.slow-log");
@@ -24,6 +31,7 @@ public record MetricsSettings(
                 metrics.integer("tables", 1, 10_000),
                 metrics.integer("partitions", 1, 100_000),
                 metrics.duration("sample", Duration.ofMillis(100), Duration.ofMinutes(10)),
+                metrics.duration("long-gc-pause", Duration.ofMillis(1), Duration.ofHours(1)),
                 slow.duration("threshold", Duration.ofMillis(1), Duration.ofHours(1)),
                 slow.integer("entries", 1, 100_000),
                 settings.section("aitta.request-log").integer("errors-per-second", 0, 100_000));

@@ -2,6 +2,7 @@ package io.aitta.node;
 
 import com.google.common.base.Throwables;
 import io.aitta.api.redis.push.KeyspaceEvents;
+import io.aitta.common.HeapShare;
 import io.aitta.common.HostPort;
 import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
@@ -118,8 +119,14 @@ final class Node implements AutoCloseable {
 
     private static SearchService startSearch(NodeBase base, ActorSystem<Void> system) {
         var store = base.storage().store();
+        // In a large heap, the row cache leaves much of its share unused, and need not shrink for the indexes.
+        long unused = Math.max(
+                0, HeapShare.ROW_CACHE.bytes() - base.sections().replica().rowCacheBytes());
         var search = base.opened(new SearchService(
-                base.directory().path().resolve("search"), base.replicas(), store, store::lendRowCache));
+                base.directory().path().resolve("search"),
+                base.replicas(),
+                store,
+                bytes -> store.lendRowCache(Math.max(0, bytes - unused))));
         var threads = system.dispatchers().lookup(DispatcherSelector.blocking());
         system.scheduler().scheduleWithFixedDelay(SearchService.SWEEP, SearchService.SWEEP, search::sweep, threads);
         return search;

@@ -9,7 +9,7 @@ import java.time.Duration;
 /** Creates the {@link Call} that the server would pass, for tests that call a service directly. */
 public final class TestCalls {
     public static final MetricsSettings SETTINGS =
-            new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000);
+            new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000);
 
     /** For tests that read no metrics. Each instance listens to every garbage collection until it is closed. */
     public static final Metrics METRICS = new Metrics(SETTINGS, Tracing.off(), "test");

@@ -2,6 +2,7 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.LauncherOptions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,6 +18,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs the launcher script in a directory tree of its own, with a fake java and a fake mvn that print their arguments.
@@ -138,11 +141,44 @@ class LauncherTest {
     }
 
     @Test
-    void aNodeGetsNoHeapRatioThatCouldContradictTheUsersOptions() throws Exception {
-        assertThat(run(Map.of(), "serve").text).contains("java: -XX:MinHeapFreeRatio=80\n");
-        assertThat(run(Map.of("AITTA_JAVA_OPTS", "-XX:MaxHeapFreeRatio=70"), "serve").text)
-                .contains("java: -XX:MaxHeapFreeRatio=70\n")
-                .doesNotContain("MinHeapFreeRatio");
+    void testsThatStartNodesThemselvesHaveTheLaunchersOptions() throws Exception {
+        run(Map.of(), "get");
+        executable(dir.resolve("jdk/bin/java"), "echo size_t MaxHeapSize = 1073741824; echo \"$*\"");
+        assertThat(run(Map.of(), "serve").text).contains(String.join(" ", LauncherOptions.COLLECTOR));
+    }
+
+    /** The real JVM must accept the launcher's options together with the user's, and without a warning. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    AITTA_JAVA_OPTS   | -Xmx12g                    | UseG1GC=true MinHeapSize=738197504 MaxNewSize=536870912
+                    AITTA_JAVA_OPTS   | -Xmx256m                   | UseG1GC=true MinHeapSize=268435456
+                    JDK_JAVA_OPTIONS  | -XX:MaxRAM=1g              | UseG1GC=true MaxHeapSize=536870912
+                    AITTA_JAVA_OPTS   | -XX:ActiveProcessorCount=1 | UseG1GC=true
+                    AITTA_JAVA_OPTS   | -Xmx4g -Xms1g              | MinHeapSize=1073741824
+                    AITTA_JAVA_OPTS   | -Xmx4g -Xmn1g              | MaxNewSize=1073741824
+                    AITTA_JAVA_OPTS   | -XX:+UseG1GC               | MaxTenuringThreshold=15
+                    JAVA_TOOL_OPTIONS | -XX:+UseSerialGC           | UseG1GC=false
+                    """)
+    void aNodesCollectorFitsItsMemoryAndTheUsersOptions(String variable, String options, String flags)
+            throws Exception {
+        executable(
+                dir.resolve("jdk/bin/java"),
+                """
+                for word; do
+                    shift
+                    if [ "$word" = -cp ]; then set -- "$@" -XX:+PrintFlagsFinal -version; fi
+                    set -- "$@" "$word"
+                done
+                exec "$REAL_JAVA" "$@"
+                """);
+        String java = Path.of(System.getProperty("java.home"), "bin/java").toString();
+        Result serve = run(Map.of(variable, options, "REAL_JAVA", java), "serve");
+        assertThat(serve.status).as(serve.text).isZero();
+        assertThat(serve.text.lines()).noneMatch(line -> line.contains("[warning]"));
+        assertThat(serve.text.replaceAll(" += ", "=")).contains(flags.split(" "));
     }
 
     @Test

@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 
 class SlowLogTest {
     private final SlowLog log = new SlowLog(
-            new MetricsSettings(1, 1, Duration.ofSeconds(1), Duration.ofMillis(100), 3, 1), new SimpleMeterRegistry());
+            new MetricsSettings(1, 1, Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofMillis(100), 3, 1),
+            new SimpleMeterRegistry());
 
     private static SlowRequest request(String table, int millis) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(millis);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.Await;
+import io.aitta.LauncherOptions;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -79,8 +80,8 @@ final class SoakCluster implements AutoCloseable {
         var values = new YAMLMapper().readTree(valuesFile.toFile());
         String limit = values.at("/resources/limits/memory").asText();
         long memoryBytes = ConfigFactory.parseMap(Map.of("limit", limit)).getBytes("limit");
-        // The JVM would choose G1 by itself in such a pod, if it has two cores.
-        var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+UseG1GC", "-XX:+ExitOnOutOfMemoryError"));
+        var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+ExitOnOutOfMemoryError"));
+        jvm.addAll(LauncherOptions.COLLECTOR);
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
         var store = new StoreSizing(memoryBytes, memoryBytes / 2);

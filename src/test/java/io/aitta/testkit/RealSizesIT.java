@@ -3,9 +3,11 @@ package io.aitta.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.LauncherOptions;
 import io.aitta.api.redis.RespClient;
 import java.util.Collections;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -19,7 +21,9 @@ class RealSizesIT {
 
     @RegisterExtension
     static final AittaExtension aitta = AittaExtension.cluster(3)
-            .jvmOptions("-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+            .jvmOptions(
+                    Stream.concat(Stream.of("-Xmx1g", "-XX:TieredStopAtLevel=1"), LauncherOptions.COLLECTOR.stream())
+                            .toArray(String[]::new))
             .set("aitta.grpc.default-deadline", "60 s");
 
     @Test

@@ -192,6 +192,7 @@ final class CheckRules {
         if (withAdvice) {
             eachDisk(this::lowDisk);
             cluster.vitals().forEach(this::fullHeap);
+            cluster.vitals().forEach(this::longGcPause);
             if (minority.isEmpty()) {
                 advice();
             }
@@ -394,6 +395,17 @@ final class CheckRules {
                     vitals.getHeapLiveBytes() / MIB,
                     vitals.getHeapMaxBytes() / MIB);
             about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, vitals.getNode(), message);
+        }
+    }
+
+    private void longGcPause(NodeVitals vitals) {
+        if (vitals.getLongGcPauseMillis() > 0) {
+            String message = String.format(
+                    Locale.ROOT,
+                    "has recently paused for %,d ms to collect garbage, and its requests waited meanwhile. If that repeats,"
+                            + " check that the node is not swapped out or short of CPU time, and give it more memory",
+                    vitals.getLongGcPauseMillis());
+            about(CHECK_VERDICT_HEALTHY, CHECK_KIND_NODE, vitals.getNode(), message);
         }
     }
 

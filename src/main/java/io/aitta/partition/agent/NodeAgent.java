@@ -328,6 +328,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setRelease(Release.CURRENT.name())
                 .setHeapLiveBytes(node.metrics().liveHeap().bytes())
                 .setHeapMaxBytes(HeapShare.heapBytes())
+                .setLongGcPauseMillis(node.metrics().longGcPauseMillis())
                 .setFenced(replicas.isFenced())
                 .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());

@@ -341,7 +341,7 @@ class CachedRows {
             return Optional.empty();
         }
         for (int i = 0; i < rows.size(); i++) {
-            rows.set(i, rows.get(i) == null ? keep(at, keys.get(i), stored.next()) : orNull(rows.get(i)));
+            rows.set(i, rows.get(i) == null ? keepIfHot(at, keys.get(i), stored.next()) : orNull(rows.get(i)));
         }
         return Optional.of(rows);
     }
@@ -351,13 +351,13 @@ class CachedRows {
     }
 
     /**
-     * Reads a row into the caches. By rule 3 of the class comment, the row is not cached if it may have changed in
-     * RocksDB during the read.
+     * Reads a row into the caches, for a request that waits for it, so the row need not be hot. By rule 3 of the class
+     * comment, the row is not cached if it may have changed in RocksDB during the read.
      */
     final void load(byte[] key) {
         var at = state;
         if (find(at, key) == null) {
-            keep(at, key, fetch(at.active.applyState().getDataId(), key));
+            keep(at, new Key(id, key), fetch(at.active.applyState().getDataId(), key));
         }
     }
 
@@ -371,7 +371,7 @@ class CachedRows {
             @Override
             public byte @Nullable [] get(byte[] key) {
                 byte[] row = inMemory(at, key);
-                return row == null ? keep(at, key, stored.get(key)) : orNull(row);
+                return row == null ? keepIfHot(at, key, stored.get(key)) : orNull(row);
             }
 
             @Override
@@ -417,7 +417,7 @@ class CachedRows {
                 return isStopped;
             }
         }
-        if (!cache.admission.admitsMiss(key)) {
+        if (!cache.admission.admitsRange(key)) {
             return stored.visit(rest.from(), rest.to(), reverse, visitor);
         }
         var load = new RangeLoad(stored, collection, cache.admission.rowsAhead());
@@ -479,15 +479,23 @@ class CachedRows {
         return row;
     }
 
-    /** Caches the result of a read from RocksDB, even if the row is missing, and returns that result. */
-    private byte @Nullable [] keep(State at, byte[] key, byte @Nullable [] rowOrNull) {
+    /** Returns the result of a read from RocksDB, and caches it if the row is read often. */
+    private byte @Nullable [] keepIfHot(State at, byte[] rowKey, byte @Nullable [] rowOrNull) {
+        var key = new Key(id, rowKey);
+        if (cache.admission.admitsRow(key)) {
+            keep(at, key, rowOrNull);
+        }
+        return rowOrNull;
+    }
+
+    /** Caches the result of a read from RocksDB, even if the row is missing. */
+    private void keep(State at, Key key, byte @Nullable [] rowOrNull) {
         var clean = clean(rowOrNull == null ? RowBatch.TOMBSTONE : rowOrNull, at.epoch);
         if (clean != null && at.epoch != BYPASS) {
             // The generation is checked under the key's lock, so a later write-back is sure to find this row and
             // replace it.
-            cache.clean.asMap().compute(new Key(id, key), (same, old) -> isCurrent(at.generation) ? clean : old);
+            cache.clean.asMap().compute(key, (same, old) -> isCurrent(at.generation) ? clean : old);
         }
-        return rowOrNull;
     }
 
     boolean isCurrent(long generation) {

@@ -8,7 +8,7 @@ import org.rocksdb.DBOptions;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.Options;
 
-/** Creates RocksDB's base options, including one that its Java API cannot set directly. */
+/** Creates RocksDB's base options, including those for which its Java API has no setter. */
 final class RocksOptions {
     private RocksOptions() {}
 
@@ -19,12 +19,15 @@ final class RocksOptions {
      *     for each prefix
      */
     static Options create(int prefixBytes) {
-        // The Java API has no setter for this option. Combining it with range deletions needs RocksDB 9.2 or newer.
-        var hints = new Properties();
-        hints.put("memtable_insert_with_hint_prefix_extractor", "rocksdb.CappedPrefix." + prefixBytes);
+        var named = new Properties();
+        // Combining insert hints with range deletions needs RocksDB 9.2 or newer.
+        named.put("memtable_insert_with_hint_prefix_extractor", "rocksdb.CappedPrefix." + prefixBytes);
+        // Drop the blocks of compacted files from the block cache. Otherwise they fill it, however small the store is.
+        // With this value, RocksDB stops looking for a file's blocks once fewer than about one in 20,000 is cached.
+        named.put("uncache_aggressiveness", "1000");
         try (var database = new DBOptions();
                 var family = Objects.requireNonNull(
-                        ColumnFamilyOptions.getColumnFamilyOptionsFromProps(hints), "RocksDB has rejected an option")) {
+                        ColumnFamilyOptions.getColumnFamilyOptionsFromProps(named), "RocksDB has rejected an option")) {
             return new Options(database, family)
                     .setCompressionType(CompressionType.LZ4_COMPRESSION)
                     .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)

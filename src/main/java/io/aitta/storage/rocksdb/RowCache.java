@@ -25,10 +25,10 @@ import org.slf4j.LoggerFactory;
  * The memory of the write-back row cache, which all replicas of a node share. {@link CachedRows} is one replica's part,
  * and keeps it consistent. Thread-safe.
  *
- * <p>When half of the memory for dirty rows is used, all dirty rows are written back in the background. If that memory
- * fills up nevertheless, the thread that applies an entry does the write-back itself. So RocksDB's backlog, by which
- * writes are paced, lags behind the applied entries by at most that much data. A flush writes back too, so no row stays
- * dirty beyond a checkpoint.
+ * <p>All dirty rows are written back in the background after {@link #ENTRIES_PER_WRITE_BACK} log entries, or when half of
+ * their memory is used. If that memory fills up nevertheless, the thread that applies an entry does the write-back
+ * itself. So RocksDB's backlog, by which writes are paced, lags behind the applied entries by at most that much data. A
+ * flush writes back too, so no row stays dirty beyond a checkpoint.
  */
 class RowCache {
     private static final Logger LOG = LoggerFactory.getLogger(RowCache.class);
@@ -38,6 +38,13 @@ class RowCache {
      * short however large the heap is.
      */
     private static final long MAX_DIRTY_BYTES = 16 << 20;
+
+    /**
+     * A young collection copies all dirty rows while requests wait, so rows should not stay dirty for long. Entries grow
+     * with the load. So a node with a light load has only a few hundred dirty rows, and a saturated node still gets the
+     * large batches that RocksDB inserts fastest.
+     */
+    static final int ENTRIES_PER_WRITE_BACK = 512;
 
     /**
      * The maximum size of a cached clean row. A larger row would displace many others, and caching it would save only a
@@ -101,7 +108,7 @@ class RowCache {
 
     final Engine engine;
     final Cache<Key, Clean> clean;
-    final RangeAdmission admission;
+    final CacheAdmission admission;
     final LongAdder hits = new LongAdder();
     final LongAdder misses = new LongAdder();
 
@@ -115,6 +122,9 @@ class RowCache {
     private final AtomicLong lastReplica = new AtomicLong();
     private final AtomicLong dirtyBytes = new AtomicLong();
 
+    /** The entries of all replicas that were cached since the last write-back of the whole cache began. */
+    private final AtomicLong dirtyEntries = new AtomicLong();
+
     /**
      * Whether a background write-back has been started and has not succeeded yet. It stays set after a failure, so that
      * not every entry causes another attempt.
@@ -126,10 +136,10 @@ class RowCache {
      * @param background runs write-backs
      */
     RowCache(Engine engine, long bytes, Executor background) {
-        this(engine, bytes, background, new RangeAdmission());
+        this(engine, bytes, background, new CacheAdmission());
     }
 
-    RowCache(Engine engine, long bytes, Executor background, RangeAdmission admission) {
+    RowCache(Engine engine, long bytes, Executor background, CacheAdmission admission) {
         this.engine = engine;
         this.admission = admission;
         this.background = background;
@@ -183,7 +193,7 @@ class RowCache {
     }
 
     /**
-     * Reserves memory for dirty rows, after a write-back if the memory is full. Each thread that applies entries can
+     * Reserves memory for the rows of an entry, after a write-back if the memory is full. Each thread that applies entries can
      * exceed the limit by one entry. Called inside the guard.
      *
      * @throws RocksDBException if that write-back fails; nothing was reserved then
@@ -193,6 +203,7 @@ class RowCache {
             writeBack();
         }
         dirtyBytes.addAndGet(bytes);
+        dirtyEntries.incrementAndGet();
     }
 
     final void release(long bytes) {
@@ -200,7 +211,8 @@ class RowCache {
     }
 
     final void writeBackIfDue() {
-        if (dirtyBytes.get() > maxDirtyBytes / 2 && isWriteBackDue.compareAndSet(false, true)) {
+        boolean hasEnough = dirtyEntries.get() >= ENTRIES_PER_WRITE_BACK || dirtyBytes.get() > maxDirtyBytes / 2;
+        if (hasEnough && isWriteBackDue.compareAndSet(false, true)) {
             background.execute(this::writeBackOrWarn);
         }
     }
@@ -218,6 +230,7 @@ class RowCache {
      * store closes.
      */
     void writeBack() throws RocksDBException {
+        dirtyEntries.set(0);
         for (var replica : replicas) {
             replica.writeBack();
         }

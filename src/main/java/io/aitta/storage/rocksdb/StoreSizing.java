@@ -19,6 +19,9 @@ public record StoreSizing(long memoryBytes, long heapBytes) {
     /** A memtable flush must fit into the disk reserve. */
     private static final long MAX_WRITE_BUFFER_BYTES = 256 << 20;
 
+    /** About 350,000 small rows. Each takes five objects, so more rows belong in the block cache, outside the heap. */
+    private static final long MAX_ROW_CACHE_BYTES = 128 << 20;
+
     public static StoreSizing ofThisMachine() {
         var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
         return new StoreSizing(system.getTotalMemorySize(), HeapShare.heapBytes());
@@ -57,6 +60,6 @@ public record StoreSizing(long memoryBytes, long heapBytes) {
      * log entries and replies.
      */
     public long rowCacheBytes() {
-        return HeapShare.ROW_CACHE.bytesOf(heapBytes);
+        return Math.min(MAX_ROW_CACHE_BYTES, HeapShare.ROW_CACHE.bytesOf(heapBytes));
     }
 }

@@ -4,10 +4,11 @@
  * describes the key layout, and {@code RocksReplica} applies entries and installs snapshots.
  *
  * <p>A write-back row cache lies between a replica and RocksDB, and is invisible outside of this package. Applied rows
- * stay in the heap ({@code DirtyRows}, {@code RowVersions}) until they fill their share of memory, or until they are needed in RocksDB for a
+ * stay in the heap ({@code DirtyRows}, {@code RowVersions}) for a few hundred entries, until they fill their
+ * share of memory, or until they are needed in RocksDB for a
  * flush, a view, or a change that bypasses the cache. {@code CachedRows} states the rules that keep the cache
  * consistent, and {@code RowCache} bounds its memory. The cache also keeps the ranges that are read again and again,
- * such as the head of a queue ({@code RangeAdmission}, {@code RangeLoad}). These ranges are copies in the heap, because
+ * such as the head of a queue ({@code CacheAdmission}, {@code RangeLoad}). These ranges are copies in the heap, because
  * an iterator that is kept for reuse would pin memtables and files.
  *
  * <p>While the disk is slow, a thread can ask to read only what the caches have ({@code DiskLatency}). The caller then has

@@ -672,6 +672,17 @@ class CheckServiceTest {
     }
 
     @Test
+    void aLongGcPauseIsReportedAsAdvice() {
+        nodes.report(new NodeId("n003"), report -> report.getVitalsBuilder().setLongGcPauseMillis(1_200));
+        finds(
+                CheckVerdict.CHECK_VERDICT_HEALTHY,
+                CheckKind.CHECK_KIND_NODE,
+                "node n003 has recently paused for 1,200 ms to collect garbage, and its requests waited meanwhile. If that"
+                        + " repeats, check that the node is not swapped out or short of CPU time, and give it more memory");
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
     void aFencedVoterIsReported() {
         nodes.report(new NodeId("n003"), report -> report.getVitalsBuilder().setFenced(true));
         finds(

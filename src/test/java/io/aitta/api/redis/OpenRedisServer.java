@@ -39,7 +39,9 @@ public final class OpenRedisServer implements AutoCloseable {
     public final FakeTopology topology = new FakeTopology();
     public final FakeChanges changes = new FakeChanges(topology);
     final Metrics metrics = new Metrics(
-            new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000), Tracing.off(), "test");
+            new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000),
+            Tracing.off(),
+            "test");
     final ActorSystem<?> system = OpenServer.newSystem();
     public final PubSub pubSub = PubSub.start(
             system,

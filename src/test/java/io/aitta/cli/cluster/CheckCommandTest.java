@@ -66,7 +66,8 @@ class CheckCommandTest extends SingleNodeFixture {
                         "findings_left_out":0,"nodes":[{"node":"n1","state":"NODE_STATE_UNSPECIFIED",\
                         "responded":true,"epoch":"50","clock_ahead_millis":"-3","clock_uncertainty_millis":"1",\
                         "disks":[{"path":"/data","free_bytes":"5","total_bytes":"10","reserve_bytes":"0","full":false}],\
-                        "release":"","certificates":[],"heap_live_bytes":"0","heap_max_bytes":"0","fenced":false}],\
+                        "release":"","certificates":[],"heap_live_bytes":"0","heap_max_bytes":"0","fenced":false,\
+                        "long_gc_pause_millis":"0"}],\
                         "absent_zones":[]}
                         """);
     }

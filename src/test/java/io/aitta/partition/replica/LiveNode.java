@@ -129,7 +129,8 @@ public final class LiveNode implements AutoCloseable {
                 .withFallback(ConfigFactory.load());
         journal = Journal.open(config, JournalMetrics.none(), new Corruption());
         metrics = new Metrics(
-                new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000),
+                new MetricsSettings(
+                        3, 3, Duration.ofSeconds(1), Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000),
                 Tracing.off(),
                 name);
         store = RocksStore.open(dir.resolve("store"), sizes.cacheBytes(), sizes.writeBufferBytes());

@@ -49,9 +49,16 @@ class RowCacheTest {
     private static final int CACHE_BYTES = 256 << 10;
     private static final Executor NEVER = task -> {};
 
-    private static final RangeAdmission EVERY_RANGE = new RangeAdmission() {
+    private static final CacheAdmission EVERY_RANGE = new CacheAdmission() {
         @Override
-        boolean admitsMiss(RowCache.Key collection) {
+        boolean admitsRange(RowCache.Key collection) {
+            return true;
+        }
+    };
+
+    private static final CacheAdmission EVERY_ROW = new CacheAdmission() {
+        @Override
+        boolean admitsRow(RowCache.Key row) {
             return true;
         }
     };
@@ -64,10 +71,10 @@ class RowCacheTest {
     private boolean isDiskFull;
 
     private ReplicaStore open(Executor background) {
-        return open(background, new RangeAdmission());
+        return open(background, new CacheAdmission());
     }
 
-    private ReplicaStore open(Executor background, RangeAdmission admission) {
+    private ReplicaStore open(Executor background, CacheAdmission admission) {
         engine = Engine.open(directory, 1 << 20, 4 << 20, new Corruption());
         var cache = new RowCache(engine, CACHE_BYTES, background, admission) {
             @Override
@@ -120,7 +127,7 @@ class RowCacheTest {
 
     @Test
     void aHotRowIsWrittenOnceAndThenReadFromMemory() {
-        var replica = open(NEVER);
+        var replica = open(NEVER, EVERY_ROW);
         long before = rowsWritten();
         IntStream.range(0, 100).forEach(i -> apply(replica, Commands.write("incr", "k")));
         store.flush();
@@ -128,6 +135,39 @@ class RowCacheTest {
         assertThat(rowsWritten() - before).as("the row and the apply state").isEqualTo(2);
         assertThat(statistics().misses()).isOne();
         assertThat(statistics().hits()).isGreaterThanOrEqualTo(100);
+    }
+
+    @Test
+    void onlyRowsThatAreReadAgainAndAgainAreCached() {
+        var replica = open(NEVER);
+        IntStream.range(0, 2_000).forEach(i -> read(replica, "twice" + i / 2));
+        assertThat(statistics().cleanBytes()).isZero();
+
+        IntStream.range(0, 100).forEach(i -> read(replica, "hot"));
+        assertThat(statistics().hits()).isEqualTo(97);
+    }
+
+    @Test
+    void aLightLoadLeavesFewDirtyRowsHoweverLargeTheCacheIs() {
+        engine = Engine.open(directory, 1 << 20, 4 << 20, new Corruption());
+        store = RocksStore.open(new RowCache(engine, 1 << 30, Runnable::run), Duration.ofSeconds(5));
+        for (int i = 0; i < 4 * RowCache.ENTRIES_PER_WRITE_BACK; i++) {
+            apply(store.replica(P.sibling(i % 4)), set("k" + i, new byte[100]));
+            assertThat(statistics().dirtyBytes()).isLessThan(256 << 10);
+        }
+    }
+
+    @Test
+    void theBlockCacheDropsTheBlocksOfCompactedFiles() throws RocksDBException {
+        engine = Engine.open(directory, 64 << 20, 4 << 20, new Corruption());
+        store = RocksStore.open(new RowCache(engine, 0, NEVER), Duration.ofSeconds(5));
+        var replica = store.replica(P);
+        for (int round = 0; round < 10; round++) {
+            IntStream.range(0, 100).forEach(i -> apply(replica, set("k" + i, new byte[10_000])));
+            engine.db().compactRange();
+            IntStream.range(0, 100).forEach(i -> read(replica, "k" + i));
+        }
+        assertThat(engine.db().getLongProperty("rocksdb.block-cache-usage")).isBetween(1_000_000L, 4_000_000L);
     }
 
     @Test
@@ -274,7 +314,7 @@ class RowCacheTest {
 
     @Test
     void memoryIsBoundedForManyReplicasAndLargeEntriesWhileWriteBackIsStuck() {
-        open(NEVER);
+        open(NEVER, EVERY_ROW);
         for (int i = 0; i < 1_000; i++) {
             var replica = store.replica(P.sibling(i % 20));
             apply(replica, set("k" + i, new byte[i % 333 == 0 ? 2 * CACHE_BYTES : 1_000]));

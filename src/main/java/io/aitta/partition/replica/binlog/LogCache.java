@@ -3,31 +3,36 @@ package io.aitta.partition.replica.binlog;
 import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.raft.Entry;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
+import java.util.Queue;
 import java.util.TreeMap;
 
 /**
  * The newest applied log entries of all replicas of a node, within {@link HeapShare#LOG_CACHE}. Watchers and lagging peers
- * read the entries here first, and then in the binlog. When the share is full, the replica that has been idle longest
- * loses its entries, without any work by that replica. Thread-safe.
+ * read the entries here first, and then in the binlog. When the cache is full, the node's oldest entry is evicted,
+ * without any work by its replica. Thread-safe.
  */
 public final class LogCache {
     /** The approximate memory that an entry needs here, apart from its data. */
     private static final int ENTRY_OVERHEAD_BYTES = 128;
 
-    /**
-     * The maximum bytes that are cached for one replica. Readers that keep up need few entries, and more entries would
-     * only make garbage collections longer.
-     */
+    /** The maximum bytes that are cached for one replica. Readers that keep up need few entries. */
     private static final int MAX_TAIL_BYTES = 2 << 20;
+
+    /**
+     * The maximum number of entries of all replicas, because a young collection copies each cached entry while requests
+     * wait. Entries grow with the load, so a busy partition writes this many in about a third of a second.
+     */
+    static final int MAX_ENTRIES = 1_024;
+
+    private record Added(Tail tail, long index) {}
 
     private final HeapPool pool;
 
-    /** The tails that have entries, the least recently extended first. Guarded by {@code this}. */
-    private final Set<Tail> tails = new LinkedHashSet<>();
+    /** All cached entries, the oldest first, and some that their tails have dropped. Guarded by {@code this}. */
+    private final Queue<Added> added = new ArrayDeque<>();
 
     public LogCache(HeapPool pool) {
         this.pool = pool;
@@ -51,23 +56,26 @@ public final class LogCache {
             synchronized (LogCache.this) {
                 entries.put(entry.index().value(), entry);
                 charge.set(charge.bytes() + bytesOf(entry));
-                tails.remove(this);
-                tails.add(this);
+                added.add(new Added(this, entry.index().value()));
                 while (charge.bytes() > MAX_TAIL_BYTES) {
                     evictOldest();
                 }
                 // Watchers charge their decoded changes to the same pool.
-                while (pool.usedBytes() > pool.limitBytes() && !tails.isEmpty()) {
-                    tails.iterator().next().evictOldest();
+                while (added.size() > MAX_ENTRIES || pool.usedBytes() > pool.limitBytes() && !added.isEmpty()) {
+                    var oldest = added.remove();
+                    oldest.tail().evictUpTo(oldest.index());
                 }
+            }
+        }
+
+        private void evictUpTo(long index) {
+            while (!entries.isEmpty() && entries.firstKey() <= index) {
+                evictOldest();
             }
         }
 
         private void evictOldest() {
             charge.set(charge.bytes() - bytesOf(entries.pollFirstEntry().getValue()));
-            if (entries.isEmpty()) {
-                tails.remove(this);
-            }
         }
 
         /** Like {@link #read}, but also empty unless the entry {@code to} is cached and has the term {@code toTerm}. */
@@ -104,7 +112,6 @@ public final class LogCache {
             synchronized (LogCache.this) {
                 entries.clear();
                 charge.set(0);
-                tails.remove(this);
             }
         }
     }

@@ -269,8 +269,14 @@ final class RowLoad {
         @Override
         public byte @Nullable [] get(byte[] key) {
             reads++;
-            boolean isGuessed = !wasLoaded(key) && !store.isInHeap(key) && guess(key, 0, () -> store.load(key));
-            return isGuessed ? null : rows.get(key);
+            if (!wasLoaded(key) && !store.isInHeap(key)) {
+                if (guess(key, 0, () -> store.load(key))) {
+                    return null;
+                }
+                // An ordinary read would cache the row only if it is hot.
+                store.load(key);
+            }
+            return rows.get(key);
         }
 
         @Override

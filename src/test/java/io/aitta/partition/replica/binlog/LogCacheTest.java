@@ -33,6 +33,22 @@ class LogCacheTest {
     }
 
     @Test
+    void onlyTheNewestEntriesOfTheNodeStayHoweverSmallTheyAre() {
+        var busy = cache.newTail();
+        var quiet = cache.newTail();
+        for (int index = 1; index <= 5_000; index++) {
+            busy.add(entry(index, 10));
+            if (index % 2_000 == 500) {
+                quiet.add(entry(1 + index / 2_000, 10));
+            }
+        }
+        assertThat(busy.read(5_000 - LogCache.MAX_ENTRIES, ALL, ALL)).isEmpty();
+        assertThat(busy.read(4_001, ALL, ALL)).hasSize(1_000);
+        assertThat(quiet.read(2, ALL, ALL)).isEmpty();
+        assertThat(indexes(quiet.read(3, ALL, ALL))).containsExactly(3L);
+    }
+
+    @Test
     void anEntryThatIsTooLargeLeavesNoGapAndEvictsNoOtherReplica() {
         var tail = cache.newTail();
         var other = cache.newTail();

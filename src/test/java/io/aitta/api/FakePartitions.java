@@ -3,6 +3,7 @@ package io.aitta.api;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.Selection;
@@ -29,6 +30,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Partitions in memory. They apply operations at once, by the same rules as replicas, unless a test sets other
@@ -90,7 +92,11 @@ public final class FakePartitions implements PartitionAccess {
     public volatile Function<Consumer<WriteReply>, Wait> onAwait;
 
     @Override
-    public Wait await(PartitionAccess.Write command, long deadlineNanos, Consumer<WriteReply> observer) {
+    public Wait await(
+            PartitionAccess.Write command,
+            Supplier<DividedRead> firstLook,
+            long deadlineNanos,
+            Consumer<WriteReply> observer) {
         if (onAwait != null) {
             return onAwait.apply(observer);
         }

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.DividedRead;
 import io.aitta.partition.replica.UnaskedPartitions;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -23,6 +24,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * The partition {@code _meta} in memory. It applies transactions like the real one, and can reject, lose and delay
@@ -82,7 +84,8 @@ final class FakeMeta extends UnaskedPartitions {
     }
 
     @Override
-    public Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer) {
+    public Wait await(
+            Write command, Supplier<DividedRead> firstLook, long deadlineNanos, Consumer<WriteReply> observer) {
         throw new AssertionError("blocked commands need a real primary");
     }
 

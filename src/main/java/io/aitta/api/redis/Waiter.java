@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.RequestContext;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.collections.BlockingPops;
@@ -78,7 +79,11 @@ public final class Waiter implements Plan {
         wait = request.services
                 .node()
                 .partitions()
-                .await(step.write(false), request.services.deadline(), response::complete);
+                .await(
+                        step.write(false),
+                        () -> DividedRead.ofFirstLook(step.request, step.table.slots()),
+                        request.services.deadline(),
+                        response::complete);
         request.client.waiter = this;
         run.unsentPop = isPop() && !run.isSilent ? this : null;
         if (blocking.timeoutMillis() > 0) {

@@ -6,10 +6,8 @@ import io.aitta.common.Exceptions;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.SlotMap;
 import io.aitta.health.Fault;
 import io.aitta.kv.DividedRead;
-import io.aitta.kv.Operations;
 import io.aitta.kv.Queries;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.Selection;
@@ -32,7 +30,6 @@ import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
-import io.aitta.topology.PartitionInfo;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -45,7 +42,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -236,19 +233,23 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
-    public Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer) {
-        return lanes.await(command, deadlineNanos, () -> findsNothing(command, deadlineNanos), observer);
+    public Wait await(
+            Write command,
+            Supplier<@Nullable DividedRead> firstLook,
+            long deadlineNanos,
+            Consumer<WriteReply> observer) {
+        return lanes.await(
+                command,
+                deadlineNanos,
+                () -> findsNothing(command.partition(), firstLook.get(), deadlineNanos),
+                observer);
     }
 
     /** See {@link BlockedCommand.FirstLook}. */
-    private CompletionStage<Boolean> findsNothing(Write command, long deadlineNanos) {
-        var slots = new SlotMap(placements.siblingsOf(command.partition()).stream()
-                .collect(Collectors.toMap(partition -> partition.id().partition(), PartitionInfo::slots)));
-        var request = Operations.decode(command.operation()).orElseThrow().getRedis();
-        var look = slots.isComplete() ? DividedRead.ofFirstLook(request, slots) : null;
+    private CompletionStage<Boolean> findsNothing(PartitionId table, @Nullable DividedRead look, long deadlineNanos) {
         return look == null
                 ? CompletableFuture.completedFuture(false)
-                : readAcross(command.partition(), List.of(look), deadlineNanos)
+                : readAcross(table, List.of(look), deadlineNanos)
                         .thenApply(reply -> reply instanceof SpanningReply.Served served
                                 && !served.outcomes().isEmpty());
     }
@@ -622,8 +623,7 @@ public final class PartitionRouter implements PartitionAccess {
                 && (reason == ErrorReason.NO_PRIMARY || reason == ErrorReason.WRONG_PARTITION || hasLeftLock)
                 && merged.deadlineNanos - nowNanos() > 0) {
             // The cause may be one unreadable, misrouted or locked key, which must not fail the reads of other clients.
-            // So send
-            // each of the merged reads again by itself.
+            // So send each of the merged reads again by itself.
             merged.members.stream().filter(member -> !member.response.isDone()).forEach(this::sendRead);
         } else if (request instanceof PendingRequest.KeyRead read
                 && read.keyCount() > 1

@@ -5,10 +5,12 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotMap;
 import io.aitta.config.Directories;
 import io.aitta.node.TopologyPlacements;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.storage.journal.SimulatedDisk;
+import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.nio.charset.StandardCharsets;
@@ -17,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 /** A machine with replicas, and the processes that run there one after the other. */
 final class ShellNode {
@@ -77,6 +80,11 @@ final class ShellNode {
                 .findFirst()
                 .orElseThrow()
                 .id();
+    }
+
+    SlotMap slots() {
+        return new SlotMap(topology.partitionsOf(ShellOrchestrator.TABLE).stream()
+                .collect(Collectors.toMap(partition -> partition.id().partition(), PartitionInfo::slots)));
     }
 
     /** Takes the place of gossip: the node gets the newest topology after a while, and then stores it. */

@@ -3,6 +3,8 @@ package io.aitta.partition.replica;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Commands;
+import io.aitta.kv.DividedRead;
+import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
@@ -125,8 +127,12 @@ final class ShellQueue {
         }
         var process = node.process().orElseThrow();
         int number = waits;
+        var pop = world.random.nextBoolean() ? write(node, "blpop", key, 0) : popFromEither(node);
+        var request = Operations.decode(pop.operation()).orElseThrow().getRedis();
+        var slots = node.slots();
         var wait = process.router.await(
-                world.random.nextBoolean() ? write(node, "blpop", key, 0) : popFromEither(node),
+                pop,
+                () -> DividedRead.ofFirstLook(request, slots),
                 process.deadline(DEADLINE),
                 reply -> ended(number, reply));
         if (!isStopped && world.random.nextBoolean()) {

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
+import io.aitta.kv.DividedRead;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.Query;
@@ -8,6 +9,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** Partitions that fail on every request. A test overrides the requests that it expects. */
 public abstract class UnaskedPartitions implements PartitionAccess {
@@ -21,7 +23,11 @@ public abstract class UnaskedPartitions implements PartitionAccess {
     }
 
     @Override
-    public Wait await(PartitionAccess.Write command, long deadlineNanos, Consumer<WriteReply> observer) {
+    public Wait await(
+            PartitionAccess.Write command,
+            Supplier<DividedRead> firstLook,
+            long deadlineNanos,
+            Consumer<WriteReply> observer) {
         throw unexpected("waits");
     }
 

@@ -30,6 +30,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -386,10 +387,15 @@ public interface PartitionAccess {
      * until a write serves it or it is canceled. The wait survives any outage. If the response is an unknown outcome,
      * and a pop later turns out to have taken elements, they are put back.
      *
+     * @param firstLook see {@link DividedRead#ofFirstLook}. Only called if the keys are in several partitions
      * @param deadlineNanos the deadline for sending the command's first attempt; it does not limit the wait
      * @param observer called once, by any thread; must not block
      */
-    Wait await(Write command, long deadlineNanos, Consumer<WriteReply> observer);
+    Wait await(
+            Write command,
+            Supplier<@Nullable DividedRead> firstLook,
+            long deadlineNanos,
+            Consumer<WriteReply> observer);
 
     /**
      * Reads values or runs read-only Redis commands in one partition. Each get sees a single point in time. Plain

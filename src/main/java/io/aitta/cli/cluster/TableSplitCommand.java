@@ -24,9 +24,7 @@ import picocli.CommandLine.Option;
             "The widest partitions are halved in the background, so a power of two gives equal partitions. A split "
                     + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Only "
                     + "'aitta table merge' undoes a split, and it pauses the table.",
-            "Redis clients then see some differences without an error: each partition has its own clock, its own order of "
-                    + "notifications and its own lag after READONLY, and a blocked pop on several partitions is served slightly "
-                    + "later. See docs/REDIS-DIFFERENCES.md.",
+            TableSplitCommand.DIFFERENCES,
             "Transactions keep working on any keys, but are slower if their keys are in several partitions. So try "
                     + "--dry-run first, under the usual load. A split that it advises against needs a confirmation. A split table can have no search index."
         },
@@ -37,6 +35,17 @@ import picocli.CommandLine.Option;
         })
 @JsonResponse(SplitTableResponse.class)
 final class TableSplitCommand extends AdminCliCommand.ForTable {
+    /** Each of these follows from partitions that work independently, so the operator chooses them with the split. */
+    static final String DIFFERENCES =
+            """
+            A split table differs from a single Redis in these ways, without an error:
+            - Clocks: TIME in scripts, stream ids and expiry follow each partition's clock.
+            - Keyspace notifications are in order only within a partition.
+            - READONLY and follower reads may see half of a transaction across partitions.
+            - A blocking pop on several partitions is served shortly after the push, so
+              another command may take the element first.
+            Keys with one hash tag are not affected. See docs/REDIS-DIFFERENCES.md.""";
+
     private static final int BAR_WIDTH = 24;
 
     @Option(names = "--partitions", paramLabel = "N", description = "The number to reach, at most 256.")
@@ -71,6 +80,10 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
         if (partitions != null) {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
             request.setPartitions(partitions);
+        }
+        if (request.getPartitions() > 1) {
+            // Before the confirmation, and also with --yes or --json.
+            io().err().println(DIFFERENCES);
         }
         if (!dryRun && !cancel && !yes) {
             confirmIfHarmful(request.build());

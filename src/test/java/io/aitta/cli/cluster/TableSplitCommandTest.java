@@ -41,12 +41,14 @@ class TableSplitCommandTest extends SingleNodeFixture {
     void aTableIsSplitAsTheDryRunSays() {
         shell.runLine("table create t --manual-splits");
         String[] ranges = {"0-4095", "4096-8191", "8192-16383"};
-        assertThat(shell.runLine("table split t --partitions 3 --dry-run").out())
-                .contains(ranges);
+        String[] differences = {"Clocks", "notifications", "READONLY", "blocking pop"};
+        var dryRun = shell.runLine("table split t --partitions 3 --dry-run");
+        assertThat(dryRun.out()).contains(ranges);
+        assertThat(dryRun.err()).contains(differences);
         assertThat(shell.runLine("table describe t").out()).contains("0-16383").doesNotContain("being split");
 
         var split = shell.runLine("table split t --partitions 3 --wait --within 30s");
-        assertThat(split.err()).contains("3 of 3 partitions");
+        assertThat(split.err()).contains(differences).contains("3 of 3 partitions");
         assertThat(split.out()).startsWith("table t has 3 partitions");
         assertThat(shell.runLine("partition list t --live").out())
                 .contains(ranges)

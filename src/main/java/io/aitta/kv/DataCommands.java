@@ -178,6 +178,19 @@ public final class DataCommands {
                 .allMatch(command -> definitionOf(command).isRead());
     }
 
+    /** Whether a complete request has read-only scripts, and otherwise only reads. It travels as a write, but may be repeated. */
+    public static boolean readsByScript(RedisRequest request) {
+        boolean hasScript = false;
+        for (var command : request.getCommandsList()) {
+            var definition = definitionOf(command);
+            if (!definition.isRead() && !ScriptCall.isReadOnly(definition, command)) {
+                return false;
+            }
+            hasScript |= command.hasScript();
+        }
+        return hasScript;
+    }
+
     /** Whether a request can make the data larger. */
     public static boolean adds(RedisRequest request) {
         return isComplete(request)

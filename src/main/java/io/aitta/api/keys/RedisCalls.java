@@ -151,7 +151,10 @@ public record RedisCalls(
             // The coordinator then locks all partitions before it runs the command.
             message.setSlots(SlotRanges.encode(SlotRange.ALL));
         }
-        byte[] operation = checks.requireFits(Operations.encode(message, RequestValidator.stamp(header, 0)));
+        var stamp = RequestValidator.stamp(header, 0);
+        // A write session would store the reply, which the coordinator is not to log.
+        message.setIsRepeatable(table.partitions() > 1 && DataCommands.readsByScript(redis));
+        byte[] operation = checks.requireFits(Operations.encode(message, message.getIsRepeatable() ? null : stamp));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
         var slots = KeySlots.of(keys, List.of(invocation));

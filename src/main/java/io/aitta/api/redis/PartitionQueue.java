@@ -55,7 +55,7 @@ final class PartitionQueue {
         if (continued.isEmpty()) {
             move(waiting, group);
             if (!group.isEmpty() && isLongRunOfWrites(group)) {
-                while (!waiting.isEmpty() && group.size() < MAX_WRITES && mayJoinRun(waiting.peek())) {
+                while (!waiting.isEmpty() && group.size() < MAX_WRITES && mayJoinRun(group.get(0), waiting.peek())) {
                     group.add(waiting.poll());
                 }
             }
@@ -91,7 +91,9 @@ final class PartitionQueue {
 
     /** The writes of a group, and those that wait directly behind it. */
     private Stream<Step> runFrom(List<Step> group) {
-        return Stream.concat(group.stream(), waiting.stream()).limit(MAX_WRITES).takeWhile(PartitionQueue::mayJoinRun);
+        return Stream.concat(group.stream(), waiting.stream())
+                .limit(MAX_WRITES)
+                .takeWhile(step -> mayJoinRun(group.get(0), step));
     }
 
     private static void move(ArrayDeque<Step> from, List<Step> group) {
@@ -103,11 +105,16 @@ final class PartitionQueue {
     }
 
     private static boolean areAlike(Step first, Step next) {
-        return first.isRead() == next.isRead() && first.partition.equals(next.partition);
+        return areOfOneKind(first, next) && first.partition.equals(next.partition);
     }
 
-    private static boolean mayJoinRun(Step step) {
-        return !step.isRead() && !step.needsItsPartition();
+    /** A read-only script shares no group with writes, because its repetition would see the writes behind it. */
+    private static boolean areOfOneKind(Step first, Step next) {
+        return first.isRead() == next.isRead() && first.isRepeatable == next.isRepeatable;
+    }
+
+    private static boolean mayJoinRun(Step first, Step step) {
+        return areOfOneKind(first, step) && !step.isRead() && !step.needsItsPartition();
     }
 
     /** Whether a group and the writes that follow it change the partition so often that the coordinator is faster. */

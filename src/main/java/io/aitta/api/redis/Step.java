@@ -62,6 +62,12 @@ public final class Step {
     /** The read operation; null if the step is a write. */
     final @Nullable GetOperation read;
 
+    /**
+     * Whether the step is repeated if it {@link #hasLostReply}, so that the coordinator need not log its reply. That includes
+     * any read-only script of a split table, because an undeclared key may lead it to the coordinator.
+     */
+    final boolean isRepeatable;
+
     /** The command that this step belongs to; set when the command starts. */
     @SuppressWarnings("NullAway.Init")
     PendingCommand run;
@@ -88,6 +94,7 @@ public final class Step {
         this.partition = table.idOf(slots);
         this.request = request;
         this.read = read;
+        this.isRepeatable = read != null || table.partitions() > 1 && DataCommands.readsByScript(request);
     }
 
     /** Whether the step's declared keys belong to several partitions. */

@@ -55,12 +55,12 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
      * Runs a group of steps. If the first reads are slow or large, or a key has just changed, the remaining reads are not run,
      * and stay {@link Step#isPending pending}.
      *
-     * @param group only reads, or only writes. They may be for several partitions, and still keep their order
+     * @param group only reads, only read-only scripts, or only writes. They may be for several partitions, and still keep their order
      */
     CompletableFuture<Void> runFirst(List<Step> group, ReadLevel level, long deadlineNanos) {
         var first = group.get(0);
         if (!first.isRead()) {
-            return write(group, deadlineNanos);
+            return first.isRepeatable ? readThroughLanes(group, deadlineNanos, 0) : write(group, deadlineNanos);
         }
 
         var leading = leadingOfOnePartition(group);
@@ -80,7 +80,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                         return CompletableFuture.completedFuture(null);
                     }
                     return first.isForCoordinator() && !(reply instanceof Rejection)
-                            ? readAtCoordinator(leading, deadlineNanos, 0)
+                            ? readThroughLanes(leading, deadlineNanos, 0)
                             : read(leading, level, deadlineNanos, true, 0);
                 });
     }
@@ -142,7 +142,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
             group.forEach(step -> step.error = paused);
             return CompletableFuture.completedFuture(null);
         }
-        var writes = group.stream().map(step -> step.write(step.isRead())).toList();
+        var writes = group.stream().map(step -> step.write(step.isRepeatable)).toList();
         var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
@@ -207,7 +207,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
             List<Step> group, long deadlineNanos, Function<Rejection, CompletableFuture<Void>> onRejection) {
         var divided = group.get(0).divided();
         if (divided == null) {
-            return readAtCoordinator(group, deadlineNanos, 0);
+            return readThroughLanes(group, deadlineNanos, 0);
         }
         return partitions
                 .readAcross(group.get(0).partition, List.of(divided), deadlineNanos)
@@ -218,15 +218,16 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                     }
                     return store(reply, group)
                             ? CompletableFuture.completedFuture(null)
-                            : readAtCoordinator(group, deadlineNanos, 0);
+                            : readThroughLanes(group, deadlineNanos, 0);
                 });
     }
 
     /**
-     * The coordinator gets reads in the same way as writes, but does not log their replies. A read whose reply was lost is
+     * Sends reads for the coordinator, or read-only scripts, in the same way as writes. The coordinator does not log their replies.
+     * A read whose reply was lost is
      * repeated, and so are the reads behind it, which must not show an older state.
      */
-    private CompletableFuture<Void> readAtCoordinator(List<Step> group, long deadlineNanos, int retries) {
+    private CompletableFuture<Void> readThroughLanes(List<Step> group, long deadlineNanos, int retries) {
         return write(group, deadlineNanos).thenCompose(done -> {
             var repeated =
                     group.stream().dropWhile(step -> !step.hasLostReply()).toList();
@@ -234,7 +235,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                 return CompletableFuture.completedFuture(null);
             }
             repeated.forEach(Step::forgetResult);
-            return pause(retries).thenCompose(over -> readAtCoordinator(repeated, deadlineNanos, retries + 1));
+            return pause(retries).thenCompose(over -> readThroughLanes(repeated, deadlineNanos, retries + 1));
         });
     }
 

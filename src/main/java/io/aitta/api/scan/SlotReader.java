@@ -136,6 +136,18 @@ public final class SlotReader {
                         reply -> isServed(reply) && reply instanceof ChangesReply.Kept kept && kept.index() == index);
     }
 
+    /**
+     * Whether no partition has applied an entry since it was counted. The counts of a single strong {@link #count} are then of one
+     * state, as in {@link AtomicKeyScan}.
+     */
+    public CompletionStage<Boolean> isCountCurrent(long deadlineNanos) {
+        return indexes.entrySet().stream()
+                .map(counted -> isAt(counted.getKey(), counted.getValue(), deadlineNanos))
+                .reduce(
+                        CompletableFuture.completedFuture(true),
+                        (all, next) -> all.thenCombine(next, Boolean::logicalAnd));
+    }
+
     /** Adds up the estimates of all partitions. */
     public CompletionStage<Estimate> count(KeySpan span, long deadlineNanos) {
         var total = new AtomicReference<>(Estimate.EMPTY);

@@ -125,6 +125,21 @@ class RedisServerTest {
             assertThat(node.partitions.writes)
                     .extracting(write -> write.operation().getIsRepeatable())
                     .containsExactly(true, true, true, true, false);
+
+            String get = "return redis.call('GET', KEYS[1])";
+            Object plain = redis.call("SCRIPT", "LOAD", get);
+            Object flagged = redis.call("SCRIPT", "LOAD", "#!lua flags=no-writes\n" + get);
+            node.partitions.writes.clear();
+            RedisNodeFixture.send(
+                    redis,
+                    "EVALSHA_RO " + plain + " 2 a b",
+                    "MSET a 3 b 4",
+                    "EVALSHA " + flagged + " 2 a b",
+                    "EVALSHA " + plain + " 2 a b");
+            RedisNodeFixture.expect(redis, "1", "OK", "3", "3");
+            assertThat(node.partitions.writes)
+                    .extracting(write -> write.operation().getIsRepeatable())
+                    .containsExactly(true, true, false, true, false);
         }
     }
 
@@ -515,7 +530,8 @@ class RedisServerTest {
         try (var node = new OpenRedisServer(topology.build(), PortSecurity.NONE, settings, Duration.ofMinutes(2));
                 var redis = node.client()) {
             var size = new Estimate(2_500, 30 << 20, 0, 0, true);
-            node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 7);
+            // The partitions are at index 7, so these counts are outdated.
+            node.partitions.scans.onCount = partition -> new CountReply.Counted(size, 6);
             // The fake scans then report the log indexes too.
             node.partitions.logs = null;
             var scans = node.partitions.scans;
@@ -538,6 +554,12 @@ class RedisServerTest {
                     .asInstanceOf(InstanceOfAssertFactories.LIST)
                     .containsExactlyInAnyOrder("a", "b", "c", "d", "new");
             assertThat(redis.call("DBSIZE")).isEqualTo(5L);
+
+            // Current counts need no scan, which would find 5 keys.
+            var outdated = scans.onCount;
+            scans.onCount = partition -> new CountReply.Counted(size, 7);
+            assertThat(redis.call("DBSIZE")).isEqualTo(5_000L);
+            scans.onCount = outdated;
 
             scans.onScan = asked -> oneEntryEarlier(scans.respondNow(asked));
             assertThat(redis.call("KEYS", "*")).asString().contains("ERR", "written too often", "use SCAN");

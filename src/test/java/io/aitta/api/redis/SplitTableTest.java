@@ -2,9 +2,16 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.api.Eventually;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +41,46 @@ class SplitTableTest extends RedisNodeFixture {
         expect(redis, "OK", "QUEUED", "QUEUED", "QUEUED", "[1, 2, [1, 2]]", "2", "[d]");
         send(redis, "RPUSH list a d", "SORT_RO list BY * DESC GET *", "MULTI", "FLUSHDB", "SET b 1", "EXEC", "KEYS *");
         expect(redis, "2", "[2, 1]", "OK", "QUEUED", "QUEUED", "[OK, OK]", "[b]");
+    }
+
+    @Test
+    void theCoordinatorDoesNotLogTheRepliesOfReadOnlyScripts() throws IOException {
+        var redis = connectToSplitTable();
+        String script = "redis.call('MGET', 'a', 'b') return string.upper(ARGV[1])";
+        assertThat(redis.call("EVAL_RO", script, "2", "a", "b", "read-declared"))
+                .isEqualTo("READ-DECLARED");
+        assertThat(redis.call("EVAL_RO", script, "1", "a", "read-undeclared")).isEqualTo("READ-UNDECLARED");
+        var byGrpc = aitta.client()
+                .table(table)
+                .execute("EVAL_RO", script, "2", "a", "b", "read-by-grpc")
+                .await();
+        assertThat(byGrpc.getText().toStringUtf8()).isEqualTo("READ-BY-GRPC");
+        redis.call("EVAL", script, "2", "a", "b", "may-write");
+
+        assertThat(findInJournal("READ-DECLARED", "READ-UNDECLARED", "READ-BY-GRPC", "MAY-WRITE"))
+                .containsOnly("MAY-WRITE");
+    }
+
+    private static List<String> findInJournal(String... texts) throws IOException {
+        var setting = URI.create(
+                "http://127.0.0.1:" + aitta.httpAddress().getPort() + "/aitta/v1/config?prefix=aitta.node.data-dir");
+        String dataDir;
+        try (var json = setting.toURL().openStream()) {
+            dataDir = new ObjectMapper().readTree(json).at("/settings/0/value").asText();
+        }
+        var found = new ArrayList<String>();
+        try (var files = Files.list(Path.of(dataDir, "journal", "segments"))) {
+            for (var file : files.toList()) {
+                try {
+                    Stream.of(texts)
+                            .filter(Files.readString(file, StandardCharsets.ISO_8859_1)::contains)
+                            .forEach(found::add);
+                } catch (NoSuchFileException reclaimed) {
+                    // The segment had only the entries of earlier tests.
+                }
+            }
+        }
+        return found;
     }
 
     /** The pattern that docs/REDIS-COMMANDS.md gives instead of RENAME. */

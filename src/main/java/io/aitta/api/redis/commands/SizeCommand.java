@@ -3,6 +3,7 @@ package io.aitta.api.redis.commands;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.api.scan.SlotReader;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.KeySpan;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -60,26 +62,30 @@ public final class SizeCommand {
     Plan plan(Request request) {
         var reader = ScanCommands.reader(request, ReadLevel.STRONG);
         return new Plan.Later(() -> reader.count(KeySpan.ALL, request.services.deadline())
-                .thenCompose(total -> plan(request, total, reader.table().partitions())));
+                .thenCompose(total -> isSufficient(total, reader, request)
+                        .thenCompose(suffices -> suffices
+                                ? CompletableFuture.<Plan>completedFuture(Reply.integer(total.keys()))
+                                : planScan(request, total))));
     }
 
-    /** @param partitions how many partitions were counted, which includes those of a split since the request was routed */
-    private CompletableFuture<Plan> plan(Request request, Estimate total, int partitions) {
-        boolean needsOneState = ScanCommands.needsOneState(request);
-        if (estimates && !total.exact()) {
-            return CompletableFuture.completedFuture(Reply.integer(total.keys()));
+    /** Whether the sum of the partitions' counts may be the reply. */
+    private CompletionStage<Boolean> isSufficient(Estimate total, SlotReader reader, Request request) {
+        // Unlike the request, the reader knows of a split during the count.
+        if (total.exact() && reader.table().partitions() > 1 && ScanCommands.needsOneState(request)) {
+            return reader.isCountCurrent(request.services.deadline());
+        }
+        return CompletableFuture.completedFuture(total.exact() || estimates);
+    }
 
-        } else if (total.exact() && (partitions == 1 || !needsOneState)) {
-            return CompletableFuture.completedFuture(Reply.integer(total.keys()));
-        } else if (isTooLargeToScan(total, request.services.node().deadline())) {
+    private CompletableFuture<Plan> planScan(Request request, Estimate total) {
+        if (isTooLargeToScan(total, request.services.node().deadline())) {
             throw tooManyKeys(total);
         }
-        return joinNextScan(new Count(request.table().id(0), needsOneState), request)
-                .thenApply(keys -> keys.isPresent()
-                        ? Reply.integer(keys.getAsLong())
-                        : estimates
-                                ? Reply.integer(total.keys())
-                                : ScanCommands.withTableLocked(request, total, ADVICE));
+        var count = new Count(request.table().id(0), ScanCommands.needsOneState(request));
+        return joinNextScan(count, request)
+                .thenApply(keys -> keys.isPresent() || estimates
+                        ? Reply.integer(keys.orElse(total.keys()))
+                        : ScanCommands.withTableLocked(request, total, ADVICE));
     }
 
     private static RedisException tooManyKeys(Estimate total) {

@@ -104,7 +104,16 @@ public final class ScriptCall {
             throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
         }
         keyCount = (int) count;
-        isReadOnly = isReadOnlyCommand || script().hasWrites() && !script().getWrites();
+        isReadOnly = isReadOnlyCommand || hasNoWritesFlag(script());
+    }
+
+    /** Whether a command calls a script that can neither write nor publish. */
+    public static boolean isReadOnly(DataCommand definition, RedisCommand command) {
+        return command.hasScript() && (definition.name().equals("evalsha_ro") || hasNoWritesFlag(command.getScript()));
+    }
+
+    private static boolean hasNoWritesFlag(Script script) {
+        return script.hasWrites() && !script.getWrites();
     }
 
     private RedisReply run(KeySpace keys) {

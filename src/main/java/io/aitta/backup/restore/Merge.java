@@ -107,6 +107,10 @@ public final class Merge {
             int partitions =
                     send(step(MergeStepKind.MERGE_STEP_KIND_FINISH)).getTable().getPartitions();
             return new Result(partitions, restored.number(), restored.rows(), restored.bytes(), restored.expired());
+        } catch (MustStartAgain failure) {
+            cancelIfPossible();
+            throw new BackupException(
+                    failure.problem + ". Repeat the merge, which then writes all keys again", failure);
         } catch (IOException | RuntimeException failure) {
             cancelIfPossible();
             throw failure;

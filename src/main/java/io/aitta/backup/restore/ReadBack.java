@@ -66,9 +66,10 @@ final class ReadBack {
     /** @throws BackupException if a table differs from what was written */
     void check() {
         if (!differences.isEmpty()) {
-            throw new BackupException("everything was written, but " + String.join(", and ", differences)
-                    + ". Either a client has written meanwhile, or the cluster has lost writes. For an exact copy, stop"
-                    + " the clients, and restore again with --overwrite");
+            throw new MustStartAgain(
+                    "everything was written, but " + String.join(", and ", differences),
+                    "Either a client has written meanwhile, or the cluster has lost writes. For an exact copy, stop"
+                            + " the clients, and restore again with --overwrite");
         }
     }
 }

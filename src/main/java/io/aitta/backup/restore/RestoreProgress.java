@@ -241,8 +241,9 @@ final class RestoreProgress {
 
     private BackupException otherKeys() {
         end();
-        return new BackupException("the backup no longer yields the keys that the interrupted restore has written;"
-                + " start again with --overwrite instead of --resume");
+        return new MustStartAgain(
+                "the backup no longer yields the keys that the interrupted restore has written",
+                "Start again with --overwrite instead of --resume");
     }
 
     private void warnOnce(String warning) {

@@ -3,6 +3,7 @@ package io.aitta.backup.restore;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupFixture;
@@ -25,6 +26,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -142,6 +145,26 @@ class MergeTest extends BackupFixture {
                 AlterTableRequest.newBuilder().setName(TABLE).setMerge(replace).build();
         assertThatThrownBy(() -> aitta.client().admin().alterTable(late)).hasMessageContaining("has cancelled");
         assertThat(redis.run("MGET a b")).hasToString("[3, 2]");
+    }
+
+    @Test
+    void aFailedReadBackAdvisesARepetitionThatWorks() throws IOException {
+        var stray = new io.aitta.transfer.Row(ByteString.copyFromUtf8("stray"), ByteString.EMPTY, OptionalLong.empty());
+        var hasStrayKey = new AtomicBoolean();
+        assertThatThrownBy(() -> merge(state -> {
+                    if (state.phase() == Phase.WRITE && !hasStrayKey.getAndSet(true)) {
+                        long id = target.table(TABLE).orElseThrow().getMerge().getId();
+                        new RestoreTarget.ClientTarget(aitta.client(), TIMEOUT, id)
+                                .write(TABLE, stray, OptionalLong.empty())
+                                .toCompletableFuture()
+                                .join();
+                    }
+                }))
+                .hasMessageContainingAll("instead of 2", "Repeat the merge")
+                .hasMessageNotContaining("--");
+
+        merge(state -> {});
+        assertThat(redis.run("MGET a b stray")).hasToString("[1, 2, null]");
     }
 
     private void assertIsPaused() {

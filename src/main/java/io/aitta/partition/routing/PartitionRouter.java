@@ -729,7 +729,11 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void abandon(PendingRequest request, String why) {
-        if (request instanceof PendingRequest.Read read) {
+        if (request instanceof PendingRequest.BulkRead page
+                && page.query instanceof Query.Search search
+                && search.advancesCursor()) {
+            page.reject(new Rejection(ErrorReason.NO_PRIMARY, "node " + page.sentTo + " did not respond"));
+        } else if (request instanceof PendingRequest.Read read) {
             sendRead(read);
         } else {
             request.fail(new WriteReply.Unknown(why));

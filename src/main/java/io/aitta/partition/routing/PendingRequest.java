@@ -42,7 +42,7 @@ abstract class PendingRequest {
     /** Completes the request with a rejection or an unknown outcome. */
     abstract void fail(WriteReply response);
 
-    /** A read of any kind. It changes nothing, so it can be sent again. */
+    /** A read of any kind. It can be sent again, unless it {@linkplain Query.Search#advancesCursor advances a cursor}. */
     abstract static class Read extends PendingRequest {
         final ReadLevel level;
 

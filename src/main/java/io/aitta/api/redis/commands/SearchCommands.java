@@ -52,6 +52,12 @@ final class SearchCommands {
         });
     }
 
+    /** The cursor may have advanced. Clients repeat a command after TRYAGAIN, and would then skip a page. */
+    private static RedisException lostPage(Rejection rejection) {
+        return new RedisException(
+                "Cursor not found: a page may be lost (" + rejection.message() + "); run the aggregation again");
+    }
+
     static Plan search(Request request) {
         var table = request.table();
         int maxBytes = request.services.limits().requestBytes();
@@ -67,7 +73,7 @@ final class SearchCommands {
                 .search(table.id(0), query, request.services.deadline())
                 .thenApply(response -> {
                     if (response instanceof Rejection rejection) {
-                        throw ApiException.of(rejection);
+                        throw query.advancesCursor() ? lostPage(rejection) : ApiException.of(rejection);
                     }
                     return Reply.value(Step.requireNoError(((SearchReply.Answered) response).reply()));
                 }));

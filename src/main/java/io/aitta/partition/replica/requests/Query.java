@@ -49,6 +49,7 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
     record Search(List<ByteString> arguments, boolean isResp3, int maxReplyBytes) implements Query {
 
         private static final ByteString EXEC = ByteString.copyFromUtf8("exec");
+        private static final ByteString CURSOR = ByteString.copyFromUtf8("ft.cursor");
 
         /**
          * Searches of one index that read the same snapshot. The reply is the array of their replies. The arguments are
@@ -65,6 +66,12 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
 
         public boolean isTransaction() {
             return arguments.get(0).equals(EXEC);
+        }
+
+        /** Whether this is FT.CURSOR READ, the only query that has an effect: a second attempt would skip a page. */
+        public boolean advancesCursor() {
+            return arguments.get(0).equals(CURSOR)
+                    && arguments.get(1).toStringUtf8().equalsIgnoreCase("READ");
         }
 
         /** The searches of a {@link #transaction}. */

@@ -22,7 +22,7 @@ import org.apache.pekko.util.ByteString;
  */
 final class RequestFramer {
     /** The maximum size of a request's head, of the size line of a chunk, and of the trailers. */
-    static final int MAX_HEAD_BYTES = 16 << 10;
+    static final int MAX_HEAD_BYTES = 32 << 10;
 
     private static final int MAX_PIECE_BYTES = 64 << 10;
     private static final int BUFFER_OVERHEAD_BYTES = 96;

@@ -71,7 +71,7 @@ class HostileHttpClientsTest {
     @Test
     void headersThatPekkoDoesNotCountAreLimitedToo() throws Exception {
         for (String header : List.of("Connection: a\r\n", "Content-Type: a/b\r\n")) {
-            assertThat(responses(PROBE + header.repeat(2_000))).startsWith("HTTP/1.1 431 ");
+            assertThat(responses(PROBE + header.repeat(4_000))).startsWith("HTTP/1.1 431 ");
         }
     }
 
@@ -89,13 +89,26 @@ class HostileHttpClientsTest {
 
     @Test
     void aRejectionFollowsTheResponsesToEarlierRequests() throws Exception {
-        assertThat(responses(PROBE + "\r\n" + PROBE + "Connection: a\r\n".repeat(2_000)))
-                .containsSubsequence("HTTP/1.1 200 ", "HTTP/1.1 431 ", "16384 bytes");
+        assertThat(responses(PROBE + "\r\n" + PROBE + "Connection: a\r\n".repeat(4_000)))
+                .containsSubsequence("HTTP/1.1 200 ", "HTTP/1.1 431 ", "32768 bytes");
+    }
+
+    /** Pekko's paths and queries are linked lists, and a stack overflow would end the node. */
+    @Test
+    void aUrlWithThousandsOfPartsGetsAResponse() throws Exception {
+        for (String start : List.of("/", "/cluster/members/", "/aitta/v1/", "/aitta/v1/tables?", "/metrics?")) {
+            for (String part : List.of("//", "a/", "./", "a&")) {
+                String url = start + part.repeat(12_500);
+                assertThat(firstLine(send("GET " + url + " HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")))
+                        .as(start + part)
+                        .containsAnyOf(" 200 ", " 400 ", " 404 ");
+            }
+        }
     }
 
     @Test
     void aChunkSizeThatNeverEndsIsRejected() throws Exception {
-        assertThat(firstLine(send(UPLOAD + "0".repeat(20_000)))).contains(" 400 ");
+        assertThat(firstLine(send(UPLOAD + "0".repeat(40_000)))).contains(" 400 ");
     }
 
     @Test

@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.client.AittaTable;
 import io.aitta.testkit.AittaExtension;
 import java.net.http.HttpRequest.BodyPublishers;
-import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.Random;
@@ -128,14 +127,10 @@ class KeysOverHttpTest {
     }
 
     @Test
-    void aLongKeyFitsIntoAUrlAndTheLongestIntoATransaction() {
-        http.put("%FF".repeat(1024), "v").assertStatus(204);
-        http.put("/".repeat(1024), "v").assertStatus(204);
-        http.put("k".repeat(4000), "v").assertStatus(204);
-        String set = "{'then_operations':[{'set':{'key':'%s'}}]}";
-        var base64 = Base64.getEncoder();
-        http.transaction(set.formatted(base64.encodeToString(new byte[8192]))).assertStatus(200);
-        http.transaction(set.formatted(base64.encodeToString(new byte[8193]))).assertError(400, "KEY_TOO_LARGE");
+    void theLongestKeyFitsIntoAUrl() {
+        http.put("%FF".repeat(8192) + "?ttl=1h", "v").assertStatus(204);
+        http.put("/".repeat(8192), "v").assertStatus(204);
+        http.put("k".repeat(8193), "v").assertError(400, "KEY_TOO_LARGE");
     }
 
     @Test
@@ -275,7 +270,7 @@ class KeysOverHttpTest {
     @Test
     void otherInvalidRequestsHaveTheirOwnErrorReasons() {
         http.put("", "v").assertError(400, "EMPTY_KEY");
-        http.put("k?ttl=" + "1s".repeat(1_900), "v").assertError(400, "BAD_TIME_TO_LIVE");
+        http.put("k?ttl=" + "1s".repeat(12_000), "v").assertError(400, "BAD_TIME_TO_LIVE");
         http.put("k", "v", "If-Match", "*", "If-None-Match", "*").assertError(400, "BAD_CONDITION");
         http.put("k", "v", "If-Match", "\"1\"", "If-Match", "\"2\"").assertError(400, "BAD_CONDITION");
         http.send("DELETE", http.path("k"), BodyPublishers.ofString("v")).assertError(400, "MALFORMED_REQUEST");

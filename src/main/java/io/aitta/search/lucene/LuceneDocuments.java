@@ -39,6 +39,9 @@ public final class LuceneDocuments implements Documents {
     private static final Logger LOG = LoggerFactory.getLogger(LuceneDocuments.class);
 
     private static final int MAX_STALE_KEYS = 4096;
+    /** Stale keys become pending keys, which have 8 MiB in a heap of 1 GiB. 4,096 of the longest keys have 32 MiB. */
+    private static final int MAX_STALE_BYTES = 512 << 10;
+
     private static final int MAX_INVALID_KEYS = 16;
 
     /** The indexer has no deadline, and {@link IndexingMemory} counts the heap of a document. */
@@ -202,12 +205,17 @@ public final class LuceneDocuments implements Documents {
             var leaves = index.reader().leaves();
             var keys = new ArrayList<ByteString>();
             var stale = LongField.newRangeQuery(Fields.STALE, 0, nowMillis);
+            int bytes = 0;
             for (var hit : searcher.search(stale, MAX_STALE_KEYS).scoreDocs) {
                 var leaf = leaves.get(ReaderUtil.subIndex(hit.doc, leaves));
                 var values = DocValues.getBinary(leaf.reader(), Fields.KEY);
                 values.advanceExact(hit.doc - leaf.docBase);
                 var key = values.binaryValue();
                 keys.add(ByteString.copyFrom(key.bytes, key.offset, key.length));
+                bytes += key.length;
+                if (bytes >= MAX_STALE_BYTES) {
+                    break;
+                }
             }
             return keys;
         });

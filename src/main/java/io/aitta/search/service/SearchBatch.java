@@ -23,22 +23,34 @@ final class SearchBatch {
     private final CompletableFuture<Optional<BulkReply>> response = new CompletableFuture<>();
     private final RedisReply[] replies;
     private final int maxBytes;
+    private final long maxHeapBytes;
     private final AtomicLong bytes = new AtomicLong();
+    private final AtomicLong heapBytes = new AtomicLong();
     private final AtomicInteger answered = new AtomicInteger();
 
-    private SearchBatch(int size, int maxBytes) {
+    private SearchBatch(int size, int maxBytes, long maxHeapBytes) {
         this.replies = new RedisReply[size];
         this.maxBytes = maxBytes;
+        this.maxHeapBytes = maxHeapBytes;
     }
 
-    /** The searches of a request: one, unless the request is a transaction. */
+    /**
+     * The searches of a request: one, unless the request is a transaction.
+     *
+     * @param maxHeapBytes for all replies of a transaction. A reply outlives the memory claim of its search, and takes up to
+     *     twenty times its serialized size
+     */
     static List<PendingSearch> of(
-            Query.Search query, long nowNanos, long deadlineNanos, Consumer<Optional<BulkReply>> then) {
+            Query.Search query,
+            long maxHeapBytes,
+            long nowNanos,
+            long deadlineNanos,
+            Consumer<Optional<BulkReply>> then) {
         if (!query.isTransaction()) {
             return List.of(new PendingSearch(query, nowNanos, deadlineNanos, then));
         }
         var parts = query.parts();
-        var batch = new SearchBatch(parts.size(), query.maxReplyBytes());
+        var batch = new SearchBatch(parts.size(), query.maxReplyBytes(), maxHeapBytes);
         var searches = IntStream.range(0, parts.size())
                 .mapToObj(i -> new PendingSearch(parts.get(i), nowNanos, deadlineNanos, part -> batch.add(i, part)))
                 .toList();
@@ -55,6 +67,9 @@ final class SearchBatch {
             response.complete(part);
         } else if (bytes.addAndGet(answer.reply().getSerializedSize()) > maxBytes) {
             complete(Replies.error(RedisException.tooLarge("the reply", maxBytes)));
+        } else if (heapBytes.addAndGet(Replies.heapBytes(answer.reply())) > maxHeapBytes) {
+            complete(Replies.error(RedisException.limit("the replies of the transaction need more than "
+                    + (maxHeapBytes >> 20) + " MiB of memory; send the searches in a pipeline without MULTI")));
         } else {
             replies[position] = answer.reply();
             if (answered.incrementAndGet() == replies.length) {

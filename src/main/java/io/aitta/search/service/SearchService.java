@@ -104,7 +104,9 @@ public final class SearchService implements BulkReader, AutoCloseable {
         if (applied == null) {
             return false;
         }
-        var searches = SearchBatch.of((Query.Search) query, replica.nowNanos(), deadlineNanos, then);
+        var request = (Query.Search) query;
+        var searches = SearchBatch.of(
+                request, resources.queryBytes(request.maxReplyBytes()), replica.nowNanos(), deadlineNanos, then);
         if (applied.getIndexesRevision() == 0) {
             searches.forEach(PendingSearch::failAsUnknown);
         } else if (!SlotRanges.of(applied).equals(SlotRange.ALL)) {

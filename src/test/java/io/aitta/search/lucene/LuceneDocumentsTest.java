@@ -324,6 +324,26 @@ class LuceneDocumentsTest implements ReplicaView {
         documents.close();
     }
 
+    @Test
+    void longKeysWithExpiredFieldsAreListedInPortions() {
+        redis.table.setMaxKeyBytes(8192);
+        var documents = committed();
+        for (int i = 0; i < 100; i++) {
+            String key = "k".repeat(8000) + i;
+            redis.call("hset " + key + " t word v xy");
+            write(documents, "hpexpire " + key + " 1000 fields 1 t");
+        }
+        redis.nowMillis += 2000;
+        documents.refresh();
+        var first = documents.staleKeys(redis.nowMillis);
+        assertThat(first.size()).isBetween(50, 70);
+
+        first.forEach(key -> documents.update(key, this));
+        documents.refresh();
+        assertThat(documents.staleKeys(redis.nowMillis).size()).isEqualTo(100 - first.size());
+        documents.close();
+    }
+
     private static void flipMiddleByte(Path file) throws IOException {
         byte[] content = Files.readAllBytes(file);
         content[content.length / 2] ^= 1;

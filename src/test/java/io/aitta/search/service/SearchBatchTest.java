@@ -19,6 +19,7 @@ class SearchBatchTest {
     private final List<Optional<BulkReply>> responses = new ArrayList<>();
     private final List<PendingSearch> searches = SearchBatch.of(
             Query.Search.transaction(List.of(COMMAND, COMMAND, COMMAND), false, 100),
+            500,
             0,
             TimeUnit.HOURS.toNanos(1),
             responses::add);
@@ -35,6 +36,12 @@ class SearchBatchTest {
     void theRepliesShareOneSizeLimit() {
         searches.forEach(search -> search.answer(Replies.bulk("x".repeat(60))));
         assertThat(responses).singleElement().asString().contains("exceeds maximum allowed size");
+    }
+
+    @Test
+    void theRepliesShareOneMemoryLimit() {
+        searches.forEach(search -> search.answer(Replies.array(Replies.OK, Replies.OK)));
+        assertThat(responses).singleElement().asString().contains("the replies of the transaction need more than");
     }
 
     @Test

@@ -17,6 +17,9 @@ final class DocumentDeletion {
     /** Keys are listed before they are deleted, because a visitor of rows must not write. This bounds the rows of one list. */
     private static final int LISTED_BYTES = 256 << 10;
 
+    /** Other writes of the table wait for a step. A full log entry has about 10,000 short keys, and takes 0.3 s. */
+    private static final int STEP_KEYS = 500;
+
     /** The keys of earlier buckets, and those of this bucket before {@code from}, have been examined. */
     record Position(int bucket, ByteString from) {
         static final Position START = new Position(0, ByteString.EMPTY);
@@ -31,6 +34,7 @@ final class DocumentDeletion {
     private final List<KeySpan> spans;
     private final boolean mayStop;
     private final long rowBytesAtStart;
+    private int examinedKeys;
 
     /** @param mayStop whether to stop well within the limits of one write */
     DocumentDeletion(KeySpace keys, Schema schema, boolean mayStop) {
@@ -72,10 +76,11 @@ final class DocumentDeletion {
                 .visit(RowLayout.valuesStart(bucket, span), RowLayout.valuesEnd(bucket, span), (key, row) -> {
                     listed.add(RowLayout.keyIn(key));
                     bytes[0] += key.length + row.length + MeteredRows.ROW_OVERHEAD;
-                    return bytes[0] < LISTED_BYTES;
+                    return bytes[0] < LISTED_BYTES && listed.size() < STEP_KEYS;
                 });
         for (var rest = listed.iterator(); rest.hasNext(); ) {
             var key = rest.next();
+            examinedKeys++;
             if (reader.read(keys, key, keys.nowMillis(), heap -> {}) instanceof Source.Values) {
                 keys.delete(key);
             }
@@ -89,6 +94,9 @@ final class DocumentDeletion {
     private boolean shouldStop() {
         keys.checkTime();
         var rows = keys.rows();
-        return mayStop && (keys.shouldYield() || rows.rowBytes() - rowBytesAtStart > rows.maxBytes() / 4);
+        return mayStop
+                && (examinedKeys >= STEP_KEYS
+                        || keys.shouldYield()
+                        || rows.rowBytes() - rowBytesAtStart > rows.maxBytes() / 4);
     }
 }

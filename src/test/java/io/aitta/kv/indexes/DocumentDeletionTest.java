@@ -48,6 +48,20 @@ class DocumentDeletionTest {
     }
 
     @Test
+    void aStepIsShortEvenIfMoreDeletionsWouldFit() {
+        redis.maxWriteBytes = 64 << 20;
+        for (int i = 200; i < 600; i++) {
+            redis.call("hset a{one-bucket}" + i + " n 1");
+        }
+        redis.call("ft.create i PREFIX 1 a SCHEMA n NUMERIC");
+        long before = (Long) redis.call("dbsize");
+        var next = step(List.of("i"));
+        assertThat(redis.call("dbsize")).isEqualTo(before - 500);
+        assertThat(step(next)).isEqualTo("OK");
+        assertThat(redis.call("dbsize")).isEqualTo(before - 600);
+    }
+
+    @Test
     void aDropDoesNotContinueWithANewIndexOfTheSameName() {
         redis.call("ft.create i SCHEMA n NUMERIC");
         var next = step(List.of("i"));

@@ -102,13 +102,20 @@ public class Indexer<D extends Documents> {
         reloadCatalog(view);
         follow(view, clock.getAsLong() + MAX_BACKLOG_NANOS);
         long until = clock.getAsLong() + 2 * MAX_BACKLOG_NANOS;
+        boolean isAwaited = false;
         for (var demand : demands) {
-            catalog.find(demand.name()).ifPresentOrElse(index -> serve(index, demand, view, until), demand::onUnknown);
+            var index = catalog.find(demand.name());
+            if (index.isEmpty()) {
+                demand.onUnknown();
+            } else if (!serve(index.get(), demand, view, until)) {
+                // The work below may complete the index. Without disk space, a build pauses, and steps would only spin.
+                isAwaited = view.hasDiskSpace();
+            }
         }
         boolean hasWork = work(view);
         boolean isCheckpointing = continueCheckpoint(view);
         boolean hasClosedOne = open.closeIdle(clock.getAsLong());
-        if (hasWork || isCheckpointing || hasClosedOne || isLogAhead) {
+        if (isAwaited || hasWork || isCheckpointing || hasClosedOne || isLogAhead) {
             return Next.NOW;
         }
         return busy.isEmpty() && open.size() == 0 && !isCheckpointOutdated() ? Next.NEVER : Next.LATER;
@@ -275,7 +282,8 @@ public class Indexer<D extends Documents> {
 
     // ---- indexing -----------------------------------------------------------------------------------------------
 
-    private void serve(Index<D> index, Demand<D> demand, ReplicaView view, long untilNanos) {
+    /** Returns whether the index is current. */
+    private boolean serve(Index<D> index, Demand<D> demand, ReplicaView view, long untilNanos) {
         boolean[] isCurrent = {false};
         charging(index, () -> {
             advance(index, view, clock.getAsLong() + SLICE_NANOS);
@@ -293,6 +301,7 @@ public class Indexer<D extends Documents> {
             demand.onBehind(index);
         }
         open.used(index, clock.getAsLong());
+        return isCurrent[0];
     }
 
     boolean hasFollowed(ReplicaView view) {

@@ -211,7 +211,7 @@ final class IndexerSimulation {
         var view = log.viewAt(applied, true);
         var definition = IndexRows.get(view.rows(), Kind.INDEX.row(name));
         boolean[] isAnswered = {false};
-        indexer.step(view, List.of(new Demand<MapDocuments>() {
+        var next = indexer.step(view, List.of(new Demand<MapDocuments>() {
             @Override
             public ByteString name() {
                 return name;
@@ -242,6 +242,9 @@ final class IndexerSimulation {
                 isAnswered[0] = true;
             }
         }));
+        assertThat(isAnswered[0] || next == Indexer.Next.NOW)
+                .as("a waiting search gets its next step at once")
+                .isTrue();
         return isAnswered[0];
     }
 

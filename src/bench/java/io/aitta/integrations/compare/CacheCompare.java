@@ -1,55 +1,83 @@
 package io.aitta.integrations.compare;
 
 import com.google.common.io.Closer;
-import com.google.protobuf.ByteString;
-import io.aitta.bench.BenchReport;
-import io.aitta.cli.node.NodePlan;
+import io.aitta.integrations.compare.CacheClients.Mix;
+import io.aitta.integrations.compare.CacheClients.Route;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import redis.clients.jedis.Jedis;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 
 /**
- * {@code deploy/compare cache}: whether a cache scales with the nodes. All nodes share one machine, so their rate says
- * nothing. With a machine for each, the busiest node would be the limit. So this counts each node's CPU time for a request.
+ * {@code deploy/compare cache}: whether a cache scales with the nodes. All nodes share one machine, so each gets the same
+ * small CPU quota in place of a machine of its own. The CPU time of the busiest node shows whether that quota was the limit.
  */
 @Command(
         name = "cache",
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
-            "Measures each node's CPU time for GET, MGET and SET, on 3 nodes and on 6.",
-            "The clients find their nodes through Sentinel, with a master name for each partition.%n"
+            "Measures GET, MGET and SET on 3 nodes and on 6, with the same CPU quota for each node.",
+            "The clients choose the node by the key's slot, or are spread by Sentinel, or all use one node.%n"
         },
         footer = "%nExit code: 0 on success, 1 if an operation failed, 2 for a wrong option.")
 final class CacheCompare implements Callable<Integer> {
-    private static final int PARTITIONS = 12;
-    private static final int KEYS_OF_MGET = 10;
-    private static final ByteString VALUE = ByteString.copyFromUtf8("v".repeat(100));
+    private static final int WARM_UP_CLIENTS_PER_NODE = 8;
 
-    /** The remaining requests are SETs. */
-    private record Mix(String name, int percentGet, int percentMget) {}
+    /** A measurement is repeated if a primary has moved meanwhile, because the clients do not follow it. */
+    private static final int MAX_ATTEMPTS = 3;
 
-    private static final Mix CACHE = new Mix("mixed", 80, 10);
+    private record Load(Route route, Mix mix) {}
+
+    /** @param busiestMicros the CPU time of the busiest node, for each request that the cluster has served */
+    private record Result(double perSecond, double busiestMicros) {
+        @Override
+        public String toString() {
+            return Report.format("%,.0f (%.0f %%)", perSecond, perSecond * busiestMicros / 1e4);
+        }
+    }
+
+    private static final Mix CACHE = new Mix("**mixed**", 80, 10);
     private static final List<Mix> MIXES =
             List.of(CACHE, new Mix("`GET`", 100, 0), new Mix("`MGET`", 0, 100), new Mix("`SET`", 0, 0));
+    private static final List<Load> LOADS = Stream.of(Route.values())
+            .flatMap(route ->
+                    (route == Route.ONE_NODE ? Stream.of(CACHE) : MIXES.stream()).map(mix -> new Load(route, mix)))
+            .toList();
+
+    /** With one partition, all routes lead to the same node. */
+    private static final List<Load> UNSPLIT_LOADS =
+            MIXES.stream().map(mix -> new Load(Route.ONE_NODE, mix)).toList();
+
+    @Option(
+            names = "--cpu-quota",
+            paramLabel = "PERCENT",
+            defaultValue = "20",
+            description = "Each node's share of one core after the warm-up, at least " + CpuQuota.MIN_PERCENT
+                    + ". Needs root and cgroup v1. With 0, the"
+                    + " CPU time is only counted (default: ${DEFAULT-VALUE}).")
+    private int quotaPercent;
 
     @Option(
             names = "--clients",
             paramLabel = "N",
-            defaultValue = "32",
+            defaultValue = "128",
             description = "Concurrent requests for each node of the cluster (default: ${DEFAULT-VALUE}).")
     private int clientsPerNode;
 
@@ -63,136 +91,139 @@ final class CacheCompare implements Callable<Integer> {
     @Mixin
     private WanOptions options;
 
-    private final StringBuilder results = new StringBuilder();
+    @Spec
+    private CommandSpec spec;
 
     @Override
     public Integer call() throws IOException {
-        Report.header(
-                results,
-                List.of(
-                        "",
-                        "load",
-                        "requests a second",
-                        "CPU time of the busiest node, in microseconds a request",
-                        "of each node",
-                        "of all nodes"));
-        boolean isComplete = false;
-        try {
-            measureClusters();
-            isComplete = true;
-        } finally {
-            String conditions = Report.format(
-                    "%,d keys of 100 bytes with three replicas, %d clients for each node, no pipelines, and `%s`. The mixed load"
-                            + " is 80 %% `GET`, 10 %% `MGET` of %d keys, and 10 %% `SET`.",
-                    keys, clientsPerNode, ScalingCompare.JAVA_OPTIONS, KEYS_OF_MGET);
-            options.publish("cache", "PERFORMANCE.md", conditions, results, isComplete);
-        }
-        return 0;
-    }
-
-    private void measureClusters() throws IOException {
-        var spread = IntStream.range(0, PARTITIONS)
-                .mapToObj(partition -> "split." + partition)
-                .toList();
-        Duration shortWarmUp = options.warmUp.dividedBy(6);
+        checkQuota();
+        Map<Load, Result> unsplit;
+        Map<Load, Result> onThree;
+        Map<Load, Result> onSix;
         try (var cluster = start(3)) {
-            measure("12 partitions on 3 nodes", cluster, "split", spread, options.warmUp, MIXES);
-            ScalingCompare.fill(cluster.createStandalone("whole", 1), keys, () -> VALUE);
-            measure("1 partition on 3 nodes", cluster, "whole", List.of("whole"), shortWarmUp, MIXES);
+            onThree = measure(cluster, 3, options.warmUp, LOADS);
+            unsplit = measure(cluster, 1, options.warmUp.dividedBy(6), UNSPLIT_LOADS);
         }
         try (var cluster = start(6)) {
             // Each node gets half as much of the machine, so it needs twice as long to become warm.
-            measure("12 partitions on 6 nodes", cluster, "split", spread, options.warmUp.multipliedBy(2), MIXES);
-            measure("the same, with one master name", cluster, "split", List.of("split"), shortWarmUp, List.of(CACHE));
+            onSix = measure(cluster, 6, options.warmUp.multipliedBy(2), LOADS);
+        }
+        options.publish("cache", "PERFORMANCE.md", conditions(), table(unsplit, onThree, onSix), true);
+        return 0;
+    }
+
+    /** Fails before the warm-up, which takes minutes. */
+    private void checkQuota() throws IOException {
+        if (quotaPercent >= CpuQuota.MIN_PERCENT) {
+            CpuQuota.parent();
+        } else if (quotaPercent != 0) {
+            throw new ParameterException(
+                    spec.commandLine(), "--cpu-quota must be 0, or at least " + CpuQuota.MIN_PERCENT);
         }
     }
 
     private TableCluster start(int nodes) throws IOException {
-        var cluster = new TableCluster(
+        return new TableCluster(
                 options.servers(nodes, "cache-" + nodes), options.launcher, ScalingCompare.JAVA_OPTIONS);
-        try {
-            ScalingCompare.fill(cluster.createStandalone("split", PARTITIONS), keys, () -> VALUE);
-            return cluster;
-        } catch (RuntimeException failure) {
-            cluster.close();
-            throw failure;
-        }
     }
 
-    private void measure(
-            String name, TableCluster cluster, String table, List<String> masterNames, Duration warmUp, List<Mix> mixes)
+    private Map<Load, Result> measure(TableCluster cluster, int partitions, Duration warmUp, List<Load> loads)
             throws IOException {
-        try (var closer = Closer.create()) {
-            var byPort = new HashMap<Integer, RedisStore>();
-            for (int node = 0; node < cluster.servers.nodes(); node++) {
-                int port = cluster.servers.port(node, "redis");
-                byPort.put(port, closer.register(new RedisStore(port, table, List.of())));
+        String table = "cache" + partitions;
+        ScalingCompare.fill(
+                cluster.createStandalone(table, partitions), keys, CacheClients::key, () -> CacheClients.VALUE);
+        try (var clients = new CacheClients(cluster, table, keys)) {
+            clients.findPrimaries();
+            var anyLoad = new RequestLoad(() -> {
+                var load = loads.get(ThreadLocalRandom.current().nextInt(loads.size()));
+                return clients.send(load.route(), load.mix());
+            });
+            // With few clients, batches are small, so the code that runs once for a batch is compiled too.
+            anyLoad.run(WARM_UP_CLIENTS_PER_NODE * cluster.servers.nodes(), 0, warmUp);
+            // Open the connections before the quotas apply.
+            anyLoad.run(clientsPerNode * cluster.servers.nodes(), 0, Duration.ofSeconds(1));
+
+            var results = new HashMap<Load, Result>();
+            for (var load : loads) {
+                var result = measure(cluster, clients, load);
+                System.err.println(Report.format(
+                        "%s, %s, %s: %s", table, load.route().label, load.mix().name(), result));
+                results.put(load, result);
             }
-            int clients = clientsPerNode * cluster.servers.nodes();
-            load(CACHE, masters(cluster, masterNames, byPort)).run(clients, 0, warmUp);
-            for (Mix mix : mixes) {
-                // The balancer may have moved primaries meanwhile.
-                var load = load(mix, masters(cluster, masterNames, byPort));
-                addRow(name, mix, cluster, load, clients);
-            }
+            return results;
         }
     }
 
-    private static List<RedisStore> masters(TableCluster cluster, List<String> names, Map<Integer, RedisStore> byPort) {
-        try (var sentinel =
-                new Jedis(NodePlan.HOST, cluster.servers.port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
-            return names.stream()
-                    .map(sentinel::sentinelGetMasterAddrByName)
-                    .map(address -> byPort.get(Integer.parseInt(address.get(1))))
-                    .toList();
+    private Result measure(TableCluster cluster, CacheClients clients, Load load) throws IOException {
+        for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+            clients.findPrimaries();
+            var result = measure(cluster, () -> clients.send(load.route(), load.mix()));
+            cluster.servers.requireAlive();
+            if (!clients.havePrimariesMoved()) {
+                return result;
+            }
         }
+        throw new IllegalStateException("primaries have moved during each measurement. Try a higher --cpu-quota");
     }
 
-    private void addRow(String name, Mix mix, TableCluster cluster, RequestLoad load, int clients) {
-        // The report leaves out the requests of its first second, but the CPU times include them.
+    private Result measure(TableCluster cluster, Supplier<CompletionStage<?>> request) throws IOException {
+        int nodes = cluster.servers.nodes();
         var requests = new LongAdder();
         var counted = new RequestLoad(() -> {
             requests.increment();
-            return load.request().get();
+            return request.get();
         });
-        List<Duration> before = cluster.cpuTimes();
-        BenchReport report = counted.run(clients, 0, options.duration);
-        List<Duration> after = cluster.cpuTimes();
-        cluster.servers.requireAlive();
-        double[] micros = IntStream.range(0, after.size())
-                .mapToDouble(node -> after.get(node).minus(before.get(node)).toNanos() / 1e3 / requests.sum())
-                .toArray();
-        var cells = List.of(
-                name,
-                mix.name(),
-                Report.format("%,.0f", report.perSecond()),
-                Report.format("%.1f", Arrays.stream(micros).max().orElseThrow()),
-                Arrays.stream(micros)
-                        .mapToObj(ofNode -> Report.format("%.0f", ofNode))
-                        .collect(Collectors.joining(", ")),
-                Report.format("%.0f", Arrays.stream(micros).sum()));
-        System.err.println(String.join(" | ", cells));
-        Report.row(results, cells);
+        try (var quotas = Closer.create()) {
+            for (int node = 0; node < nodes && quotaPercent > 0; node++) {
+                quotas.register(cluster.limitCpu(node, quotaPercent));
+            }
+            List<Duration> before = cluster.cpuTimes();
+            long beginNanos = System.nanoTime();
+            counted.run(clientsPerNode * nodes, 0, options.duration);
+            double seconds = (System.nanoTime() - beginNanos) / 1e9;
+            List<Duration> after = cluster.cpuTimes();
+            long busiestNanos = IntStream.range(0, nodes)
+                    .mapToLong(node -> after.get(node).minus(before.get(node)).toNanos())
+                    .max()
+                    .orElseThrow();
+            return new Result(requests.sum() / seconds, busiestNanos / 1e3 / requests.sum());
+        }
     }
 
-    private RequestLoad load(Mix mix, List<RedisStore> masters) {
-        return new RequestLoad(() -> {
-            var random = ThreadLocalRandom.current();
-            var node = masters.get(random.nextInt(masters.size()));
-            int percent = random.nextInt(100);
-            if (percent < mix.percentGet()) {
-                return node.get(randomKey());
-            }
-            if (percent >= mix.percentGet() + mix.percentMget()) {
-                return node.set(randomKey(), VALUE);
-            }
-            var words = new ArrayList<>(List.of("MGET"));
-            IntStream.range(0, KEYS_OF_MGET).forEach(i -> words.add(randomKey().toStringUtf8()));
-            return node.sending(words).get(ByteString.EMPTY);
-        });
+    private String conditions() {
+        return Report.format(
+                "Requests a second, and in parentheses the share of a core that the busiest node has used, with %s."
+                        + " %,d keys of 100 bytes with three replicas, %d requests in flight for each node, no pipelines, and `%s`."
+                        + " The warm-up takes %d s for every three nodes. The mixed load is 80 %% `GET`, 10 %% `MGET` of %d keys, and 10 %% `SET`.",
+                quotaPercent == 0 ? "no quota" : "a quota of " + quotaPercent + " % for each node",
+                keys,
+                clientsPerNode,
+                ScalingCompare.JAVA_OPTIONS,
+                options.warmUp.toSeconds(),
+                CacheClients.KEYS_OF_MGET);
     }
 
-    private ByteString randomKey() {
-        return ScalingCompare.key(ThreadLocalRandom.current().nextInt(keys));
+    private static StringBuilder table(Map<Load, Result> unsplit, Map<Load, Result> onThree, Map<Load, Result> onSix) {
+        var table = new StringBuilder();
+        Report.header(
+                table,
+                List.of(
+                        "clients",
+                        "load",
+                        "1 partition on 3 nodes",
+                        "3 on 3",
+                        "6 on 6",
+                        "CPU time of the busiest node, in microseconds a request"));
+        for (var load : LOADS) {
+            var results =
+                    List.of(unsplit.get(new Load(Route.ONE_NODE, load.mix())), onThree.get(load), onSix.get(load));
+            var cells = new ArrayList<>(List.of(load.route().label, load.mix().name()));
+            results.forEach(result -> cells.add(result.toString()));
+            cells.add(results.stream()
+                    .map(result -> Report.format("%.0f", result.busiestMicros()))
+                    .collect(Collectors.joining(", ")));
+            Report.row(table, cells);
+        }
+        return table;
     }
 }

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
@@ -98,7 +99,7 @@ final class ScalingCompare implements Callable<Integer> {
         try (var cluster =
                 new TableCluster(options.servers(nodes, "scaling-" + nodes), options.launcher, JAVA_OPTIONS)) {
             var data = cluster.create("data", partitions);
-            fill(data, keys, ScalingCompare::value);
+            fill(data, keys, ScalingCompare::key, ScalingCompare::value);
             var load = new RequestLoad(() -> request(data));
             // At full speed, the JVMs compile sooner. The steady load then lets their compilers finish.
             load.run(CLIENTS, 0, options.warmUp.dividedBy(2));
@@ -134,10 +135,10 @@ final class ScalingCompare implements Callable<Integer> {
         }
     }
 
-    static void fill(AittaTable data, int keys, Supplier<ByteString> values) {
+    static void fill(AittaTable data, int keys, IntFunction<ByteString> names, Supplier<ByteString> values) {
         for (int from = 0; from < keys; from += KEYS_AT_ONCE) {
             var entries = IntStream.range(from, Math.min(keys, from + KEYS_AT_ONCE))
-                    .mapToObj(number -> Map.entry(key(number), values.get()))
+                    .mapToObj(number -> Map.entry(names.apply(number), values.get()))
                     .toList();
             for (WriteOutcome outcome : data.multiSet(entries).await()) {
                 if (!(outcome instanceof WriteOutcome.Written)) {
@@ -157,7 +158,7 @@ final class ScalingCompare implements Callable<Integer> {
                 : data.set(key(random.nextInt(keys)), value());
     }
 
-    static ByteString key(int number) {
+    private static ByteString key(int number) {
         return ByteString.copyFromUtf8("key-" + number);
     }
 

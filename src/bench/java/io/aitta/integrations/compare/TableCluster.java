@@ -4,8 +4,11 @@ import io.aitta.Await;
 import io.aitta.cli.node.NodePlan;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaTable;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
+import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TableOptions;
@@ -88,6 +91,17 @@ final class TableCluster implements AutoCloseable {
             return !primaries.isEmpty();
         });
         return Integer.parseInt(primaries.get(0).substring("n".length()));
+    }
+
+    SlotMap slotsOf(String table) {
+        var request = DescribeTableRequest.newBuilder().setName(table).build();
+        return new SlotMap(client.admin().describeTable(request).getPartitionsList().stream()
+                .collect(Collectors.toMap(
+                        Partition::getPartition, owner -> new SlotRange(owner.getFirstSlot(), owner.getLastSlot()))));
+    }
+
+    CpuQuota limitCpu(int node, int percent) throws IOException {
+        return CpuQuota.of(processes.get(node), percent);
     }
 
     void kill(int node) {

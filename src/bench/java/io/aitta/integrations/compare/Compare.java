@@ -23,6 +23,8 @@ import picocli.CommandLine.Option;
         name = "deploy/compare",
         subcommands = {
             ApplicationCompare.class,
+            LatencyCompare.class,
+            RoutineTrial.class,
             SearchCompare.class,
             LargeCompare.class,
             RecoveryTrial.class,
@@ -43,7 +45,8 @@ import picocli.CommandLine.Option;
         footer = {
             "%nEnvironment:",
             "  COMPARE_SERVERS   where micromamba installs what is missing (default: target/compare-servers)",
-            "  AITTA_JAVA_OPTS   the JVM options of Aitta's nodes (default: " + Deployment.JAVA_OPTIONS + ")",
+            "  AITTA_JAVA_OPTS   the JVM options of Aitta's nodes (default: " + Deployment.JAVA_OPTIONS + ";",
+            "                    none for latency and routine)",
             "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option."
         })
 public final class Compare implements Callable<Integer> {

@@ -41,7 +41,7 @@ record Deployment(String name, String settings, Stores stores) {
         var store = clients.register(new RedisStore(servers.startRedis(), "0", wait));
         return new Deployment(
                 "Redis " + version("redis-server"),
-                "`appendfsync always`" + (wait.isEmpty() ? "" : "; `WAIT 1 0` with each write or pipeline"),
+                settingsOfRedis(servers),
                 (partitions, scenario) -> store.sending(scenario.command));
     }
 
@@ -53,8 +53,7 @@ record Deployment(String name, String settings, Stores stores) {
         var store = clients.register(new RedisStore(servers.startKvrocks(), "0", List.of()));
         return new Deployment(
                 "Kvrocks " + version("kvrocks"),
-                "`" + String.join("`, `", Servers.KVROCKS_SETTINGS) + "`"
-                        + (servers.nodes() == 1 ? "" : "; **does not wait for a replica**"),
+                settingsOfKvrocks(servers),
                 (partitions, scenario) -> store.sending(scenario.command));
     }
 
@@ -95,6 +94,21 @@ record Deployment(String name, String settings, Stores stores) {
                 }
             };
         });
+    }
+
+    static String settingsOfRedis(Servers servers) {
+        return "`appendfsync always`" + (servers.nodes() == 1 ? "" : "; `WAIT 1 0` with each write or pipeline");
+    }
+
+    static String settingsOfKvrocks(Servers servers) {
+        return "`" + String.join("`, `", Servers.KVROCKS_SETTINGS) + "`"
+                + (servers.nodes() == 1 ? "" : "; **does not wait for a replica**");
+    }
+
+    /** For nodes that run on the JDK of this program. */
+    static String settingsOfAitta(String javaOptions) {
+        return "JDK " + System.getProperty("java.version") + ", "
+                + (javaOptions.isBlank() ? "default settings" : "`" + javaOptions + "`");
     }
 
     static String version(String program) throws IOException {

@@ -33,8 +33,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 
 /**
- * The nodes of a {@link RecoveryTrial} or a {@link RestartsTrial}: three, and a fourth that replaces one. Methods throw
- * unchecked exceptions that say what has failed.
+ * The nodes of a {@link RecoveryTrial}, a {@link RestartsTrial} or a {@link RoutineTrial}: three, and a fourth that replaces
+ * one. Methods throw unchecked exceptions that say what has failed.
  */
 final class RecoveryCluster implements AutoCloseable {
     static final int INITIAL_NODES = 3;
@@ -43,9 +43,10 @@ final class RecoveryCluster implements AutoCloseable {
     private static final int KEYS_PER_CHECKED_KEY = 100;
 
     private static final int BATCH_KEYS = 500;
-    private static final Path LAUNCHER = Compare.HOME.resolve("aitta");
 
     private final Servers servers;
+    private final Path launcher;
+    private final String javaOptions;
     private final Path config;
     private final Duration timeout;
     private final Map<Integer, Process> processes = new TreeMap<>();
@@ -56,7 +57,19 @@ final class RecoveryCluster implements AutoCloseable {
      * @param timeout for each command and each wait
      */
     RecoveryCluster(Path dataParent, Path log, Path config, Duration timeout) throws IOException {
-        this.servers = new Servers(INITIAL_NODES + 1, dataParent, log);
+        this(
+                new Servers(INITIAL_NODES + 1, dataParent, log),
+                Compare.HOME.resolve("aitta"),
+                TableCluster.javaOptions(Deployment.JAVA_OPTIONS),
+                config,
+                timeout);
+    }
+
+    /** @param servers for four nodes. They are closed with this cluster */
+    RecoveryCluster(Servers servers, Path launcher, String javaOptions, Path config, Duration timeout) {
+        this.servers = servers;
+        this.launcher = launcher;
+        this.javaOptions = javaOptions;
         this.config = config;
         this.timeout = timeout;
     }
@@ -81,10 +94,9 @@ final class RecoveryCluster implements AutoCloseable {
 
     private void launch(int node) throws IOException {
         // Otherwise the fourth node could get a replica as soon as it joins, before it replaces a node.
-        String javaOptions = System.getenv().getOrDefault("AITTA_JAVA_OPTS", Deployment.JAVA_OPTIONS)
-                + " -Daitta.orchestrator.auto-balance=off";
+        String options = javaOptions + " -Daitta.orchestrator.auto-balance=off";
         Path jdk = Path.of(System.getProperty("java.home"));
-        var command = servers.aittaCommand(node, INITIAL_NODES, LAUNCHER, jdk, javaOptions);
+        var command = servers.aittaCommand(node, INITIAL_NODES, launcher, jdk, options);
         if (config != null) {
             command.command().add("--config=" + config.toAbsolutePath());
         }
@@ -97,6 +109,10 @@ final class RecoveryCluster implements AutoCloseable {
 
     void kill(int node) {
         servers.kill(processes.remove(node));
+    }
+
+    Usage usage() {
+        return servers.usage();
     }
 
     AittaClient client() {
@@ -121,10 +137,7 @@ final class RecoveryCluster implements AutoCloseable {
     }
 
     int primaryRedisPort() {
-        try (var sentinel = new Jedis(HOST, servers.port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
-            return Integer.parseInt(
-                    sentinel.sentinelGetMasterAddrByName("default").get(1));
-        }
+        return servers.aittaPrimaryRedisPort();
     }
 
     String scratch(String name) {
@@ -154,7 +167,17 @@ final class RecoveryCluster implements AutoCloseable {
 
     /** Runs a command of {@code aitta}, and returns its result. */
     JsonNode aitta(String... arguments) {
-        var command = new ArrayList<>(List.of(LAUNCHER.toString(), "--output=json", "--endpoints=" + endpoints()));
+        return aitta(List.of(), arguments);
+    }
+
+    /** For a command that would run on another machine in production, and so must not take CPU time from the nodes. */
+    JsonNode aittaAtLowPriority(String... arguments) {
+        return aitta(List.of("chrt", "--idle", "0"), arguments);
+    }
+
+    private JsonNode aitta(List<String> prefix, String... arguments) {
+        var command = new ArrayList<>(prefix);
+        command.addAll(List.of(launcher.toString(), "--output=json", "--endpoints=" + endpoints()));
         command.addAll(List.of(arguments));
         try {
             return Measurement.JSON.readTree(run(command));

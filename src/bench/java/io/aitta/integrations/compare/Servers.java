@@ -78,6 +78,12 @@ final class Servers implements AutoCloseable {
         return data.resolve(name);
     }
 
+    /** Of the servers that run now. */
+    synchronized Usage usage() {
+        requireAlive();
+        return new Usage(List.copyOf(processes));
+    }
+
     synchronized Process onlyProcess() {
         return Iterables.getOnlyElement(processes);
     }
@@ -173,7 +179,7 @@ final class Servers implements AutoCloseable {
                 .mapToObj(seed -> HOST + ":" + port(seed, "cluster"))
                 .collect(Collectors.joining(","));
         var builder = new ProcessBuilder(
-                launcher.toString(),
+                launcher.toAbsolutePath().toString(),
                 "serve",
                 "--node-id=n" + node,
                 "--data-dir=" + directory(node),
@@ -214,6 +220,14 @@ final class Servers implements AutoCloseable {
             var ranges = (List<?>) node.sendCommand(Protocol.Command.CLUSTER, "SLOTS");
             var primary = (List<?>) ((List<?>) ranges.get(0)).get(2);
             return ((Long) primary.get(1)).intValue();
+        }
+    }
+
+    /** Returns the Redis port of the Aitta node that is the primary of the default table. */
+    int aittaPrimaryRedisPort() {
+        try (var sentinel = new Jedis(HOST, port(0, "redis"), (int) Trial.TIMEOUT.toMillis())) {
+            return Integer.parseInt(
+                    sentinel.sentinelGetMasterAddrByName("default").get(1));
         }
     }
 

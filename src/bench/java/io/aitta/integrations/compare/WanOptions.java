@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.time.LocalDate;
 import picocli.CommandLine.Option;
 
-/** What the measurements over a {@link Wan}, and those of transactions, have in common: options, loads, and the way to the docs. */
+/** What the measurements over a {@link Wan}, and those of transactions and latencies, have in common: options, loads, and the way to the docs. */
 final class WanOptions {
     static final int KEYS = 1_000;
 
@@ -38,13 +38,13 @@ final class WanOptions {
     Path launcher = Compare.HOME.resolve("aitta");
 
     @Option(names = "--update-docs", description = "Also put the results into docs/.")
-    private boolean updatesDocs;
+    boolean updatesDocs;
 
     @Option(
             names = "--output",
             paramLabel = "DIR",
             description = "For the results, and the servers' output and temporary data (default: target/compare).")
-    private Path output = Compare.HOME.resolve("target/compare");
+    Path output = Compare.HOME.resolve("target/compare");
 
     @Option(
             names = {"-h", "--help"},

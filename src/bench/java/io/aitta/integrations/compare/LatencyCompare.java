@@ -40,7 +40,7 @@ import picocli.CommandLine.Option;
             "Measures the tail latency, CPU time and memory of Aitta, Redis, Kvrocks and etcd at a steady rate.",
             "An open loop reads and writes random keys at random times. Each system is loaded once, and measured three times for "
                     + "--duration. Aitta has its default settings, unless AITTA_JAVA_OPTS is set, and is warmed up for --warm-up "
-                    + "for each node. Needs Linux, and takes about twelve minutes.%n"
+                    + "for each node. Needs Linux, and takes up to 15 minutes.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option.")
 final class LatencyCompare implements Callable<Integer> {
@@ -75,7 +75,7 @@ final class LatencyCompare implements Callable<Integer> {
     @Option(
             names = "--low-rate",
             paramLabel = "N",
-            defaultValue = "1000",
+            defaultValue = "500",
             description =
                     "Requests a second for three nodes, and for one node of etcd and of Aitta (default: ${DEFAULT-VALUE}).")
     private int lowRate;

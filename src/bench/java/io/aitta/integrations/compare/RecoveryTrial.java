@@ -201,6 +201,12 @@ final class RecoveryTrial implements Callable<Integer> {
 
         private final int node;
         private long receivedBytes;
+        private final Instant begin = Instant.now();
+
+        // When the snapshot's progress was first and last seen to grow.
+        private Duration firstProgress = Duration.ZERO;
+        private Duration lastProgress = Duration.ZERO;
+
         private long resetAtBytes;
         private int resetConnections;
         private boolean hasStartedAgain;
@@ -218,6 +224,8 @@ final class RecoveryTrial implements Callable<Integer> {
                 // The bytes are 0 whenever the progress is not known.
                 if (move.getReceivedBytes() > 0 && move.getPhase() == MigrationPhase.MIGRATION_PHASE_SNAPSHOT) {
                     hasStartedAgain |= move.getReceivedBytes() < receivedBytes;
+                    firstProgress = receivedBytes == 0 ? since(begin) : firstProgress;
+                    lastProgress = move.getReceivedBytes() > receivedBytes ? since(begin) : lastProgress;
                     receivedBytes = move.getReceivedBytes();
                     long percent = 100 * receivedBytes / Math.max(1, move.getSnapshotBytes());
                     if (resetAtBytes == 0 && percent >= RESET_FROM_PERCENT && percent <= RESET_UNTIL_PERCENT) {
@@ -233,7 +241,8 @@ final class RecoveryTrial implements Callable<Integer> {
             return resetAtBytes == 0
                     ? ""
                     : format(
-                            "%d connections were reset after %s of the snapshot, which %s.",
+                            "The snapshot itself took %d s. %d connections were reset after %s of the snapshot, which %s.",
+                            lastProgress.minus(firstProgress).toSeconds(),
                             resetConnections,
                             ByteSizes.approximate(resetAtBytes),
                             hasStartedAgain ? "began again" : "resumed there");

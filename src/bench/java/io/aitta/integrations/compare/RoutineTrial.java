@@ -33,7 +33,7 @@ import redis.clients.jedis.util.SafeEncoder;
             "Measures the tail latency of three nodes of Aitta during routine work.",
             "An open loop sends GET and SET at a steady rate: to a quiet cluster, and during a full backup, an index build, a "
                     + "compaction, mass expiry, the first minute of a new primary, and a replica's move. The warm-up is "
-                    + "--warm-up for each node. The quiet period is three times --duration, and that of the new primary six times. "
+                    + "--warm-up for each node. The quiet period is twice --duration, and that of the new primary six times. "
                     + "Needs Linux, and takes about seven minutes.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a step failed, 2 for a wrong option.")
@@ -49,16 +49,16 @@ final class RoutineTrial implements Callable<Integer> {
     @Option(
             names = "--keys",
             paramLabel = "N",
-            defaultValue = "1000000",
+            defaultValue = "300000",
             description =
-                    "The number of keys, at least 10,000. A tenth as many hashes are indexed, and a tenth as many "
+                    "The number of keys, at least 10,000. A tenth as many hashes are indexed, and a third as many "
                             + "further keys expire (default: ${DEFAULT-VALUE}).")
     private int keys;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            defaultValue = "1000",
+            defaultValue = "500",
             description = "Requests a second (default: ${DEFAULT-VALUE}).")
     private int rate;
 
@@ -120,13 +120,13 @@ final class RoutineTrial implements Callable<Integer> {
                 prepareCompaction().run();
             });
         }
-        measure("nothing (quiet)", () -> Await.pass(options.duration.multipliedBy(3)));
+        measure("nothing (quiet)", () -> Await.pass(options.duration.multipliedBy(2)));
         step(
                 "a full backup",
                 name -> measure(name, () -> cluster.aittaAtLowPriority("backup", "create", cluster.scratch("backup"))));
         step(Report.format("an index build, %,d hashes", keys / 10), this::buildIndex);
         step("a compaction on all nodes", name -> measure(name, prepareCompaction()));
-        step(Report.format("the expiry of %,d keys", keys / 10), name -> expire(name, hashesTime.plusSeconds(4)));
+        step(Report.format("the expiry of %,d keys", keys / 3), name -> expire(name, hashesTime.plusSeconds(8)));
         step("the start of a new primary", this::transferPrimary);
         step("a replica's move to a new node", this::moveReplica);
     }
@@ -207,12 +207,12 @@ final class RoutineTrial implements Callable<Integer> {
         var atExpiry = SetParams.setParams().pxAt(expiry.toEpochMilli());
         SteadyData.pipelined(
                 cluster.primaryRedisPort(),
-                keys / 10,
+                keys / 3,
                 PIPELINE_DEPTH,
                 (pipeline, number) -> pipeline.set("expiring:" + number, SteadyData.value(), atExpiry));
         try (var redis = connect();
                 var target = new RedisTarget(cluster.primaryRedisPort(), false)) {
-            BooleanSupplier isDone = () -> redis.info("stats").contains("expired_keys:" + keys / 10 + "\r");
+            BooleanSupplier isDone = () -> redis.info("stats").contains("expired_keys:" + keys / 3 + "\r");
             if (isDone.getAsBoolean() || Instant.now().isAfter(expiry)) {
                 throw new IllegalStateException("the keys were not written before their expiry time");
             }

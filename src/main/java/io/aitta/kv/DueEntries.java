@@ -5,30 +5,25 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
 import io.aitta.kv.rows.RowReader;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 
 /**
- * Merges the expiry indexes of a partition's buckets. Visiting a bucket in which nothing is due costs no seek, because
- * the store knows where each index starts.
+ * Merges the expiry indexes of a partition's buckets. The store knows where each index starts, so a bucket is read only when
+ * the merge has reached that point. A few entries therefore cost a few seeks, even if all 256 buckets have due entries.
  */
 final class DueEntries {
     /** How many entries one seek reads. */
     private static final int RUN = 4;
 
-    /**
-     * Due entries that one seek has read from the expiry index of one bucket.
-     *
-     * @param keys the row keys of the entries, the earliest first; not empty
-     * @param mayContinue whether the bucket may have further due entries after these
-     */
-    private record Run(ArrayDeque<byte[]> keys, boolean mayContinue) {}
+    /** @param isEntry whether {@code key} is the row key of a due entry. Otherwise the unread rest of a bucket starts there */
+    private record Candidate(byte[] key, boolean isEntry) {}
 
-    private final PriorityQueue<Run> runs =
-            new PriorityQueue<>(Comparator.comparing(run -> run.keys.getFirst(), RowLayout.ORDER_ACROSS_BUCKETS));
+    private final PriorityQueue<Candidate> candidates =
+            new PriorityQueue<>(Comparator.comparing(Candidate::key, RowLayout.ORDER_ACROSS_BUCKETS));
     private final RowReader rows;
     private final long nowMillis;
 
@@ -36,7 +31,10 @@ final class DueEntries {
         this.rows = rows;
         this.nowMillis = nowMillis;
         for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
-            readRun(RowLayout.start(bucket, RowLayout.EXPIRY));
+            byte[] first = rows.lowerBound(RowLayout.start(bucket, RowLayout.EXPIRY));
+            if (Arrays.compareUnsigned(first, endOfDue(bucket)) < 0) {
+                candidates.add(new Candidate(first, false));
+            }
         }
     }
 
@@ -47,26 +45,29 @@ final class DueEntries {
     List<ExpiryEntry> take(int limit) {
         var due = new ArrayList<ExpiryEntry>();
         long bytes = 0;
-        while (!runs.isEmpty() && due.size() < limit && bytes < SizeLimits.MESSAGE) {
-            var run = runs.remove();
-            byte[] key = run.keys.removeFirst();
-            due.add(ExpiryEntry.of(key));
-            bytes += key.length;
-            if (!run.keys.isEmpty()) {
-                runs.add(run);
-            } else if (run.mayContinue) {
-                readRun(RowLayout.after(key));
+        while (!candidates.isEmpty() && due.size() < limit && bytes < SizeLimits.MESSAGE) {
+            var next = candidates.remove();
+            if (next.isEntry) {
+                due.add(ExpiryEntry.of(next.key));
+                bytes += next.key.length;
+            } else {
+                readRun(next.key);
             }
         }
         return due;
     }
 
     private void readRun(byte[] from) {
-        var keys = new ArrayDeque<byte[]>(RUN);
-        byte[] end = RowLayout.expiryBound(RowLayout.bucketOf(from), Math.max(0, nowMillis) + 1);
+        var keys = new ArrayList<byte[]>(RUN);
+        byte[] end = endOfDue(RowLayout.bucketOf(from));
         boolean mayContinue = rows.visit(from, end, (key, row) -> keys.add(key) && keys.size() < RUN);
-        if (!keys.isEmpty()) {
-            runs.add(new Run(keys, mayContinue));
+        keys.forEach(key -> candidates.add(new Candidate(key, true)));
+        if (mayContinue) {
+            candidates.add(new Candidate(RowLayout.after(keys.get(RUN - 1)), false));
         }
+    }
+
+    private byte[] endOfDue(int bucket) {
+        return RowLayout.expiryBound(bucket, Math.max(0, nowMillis) + 1);
     }
 }

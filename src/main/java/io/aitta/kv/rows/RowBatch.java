@@ -151,6 +151,13 @@ public final class RowBatch implements RowLayout.Writer {
             }
 
             @Override
+            public byte[] lowerBound(byte[] from) {
+                byte[] stored = base.lowerBound(from);
+                byte[] written = rows.ceilingKey(from);
+                return written != null && ORDER.compare(written, stored) < 0 ? written : stored;
+            }
+
+            @Override
             public Failure corrupt(String evidence) {
                 return base.corrupt(evidence);
             }

@@ -28,6 +28,14 @@ public interface RowReader {
         return visit(from, to, false, visitor);
     }
 
+    /**
+     * A key, at least {@code from}, such that there is no row from {@code from} (inclusive) to that key (exclusive). It costs
+     * no seek. The store knows better bounds than {@code from} itself only for the expiry indexes.
+     */
+    default byte[] lowerBound(byte[] from) {
+        return from;
+    }
+
     /** Reports a corrupt row, and returns the exception to throw. */
     Failure corrupt(String evidence);
 

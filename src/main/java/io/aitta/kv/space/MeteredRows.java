@@ -487,6 +487,11 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     @Override
+    public byte[] lowerBound(byte[] from) {
+        return view.lowerBound(from);
+    }
+
+    @Override
     public Failure corrupt(String evidence) {
         return view.corrupt(evidence);
     }

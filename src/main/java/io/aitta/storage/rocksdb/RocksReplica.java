@@ -86,8 +86,13 @@ final class RocksReplica implements ReplicaStore {
 
             @Override
             public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-                byte[] first = expiry.skipTombstones(from);
+                byte[] first = lowerBound(from);
                 return Arrays.compareUnsigned(first, to) < 0 && cached.newest().visit(first, to, reverse, visitor);
+            }
+
+            @Override
+            public byte[] lowerBound(byte[] from) {
+                return expiry.skipTombstones(from);
             }
 
             @Override

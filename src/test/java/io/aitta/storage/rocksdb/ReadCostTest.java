@@ -133,6 +133,20 @@ class ReadCostTest {
         assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(1L, 7L);
     }
 
+    @Test
+    void aSmallSweepSeeksIntoFewBucketsAlthoughAllHaveExpiredKeys() {
+        Writes.apply(
+                replica,
+                IntStream.range(0, 2_000)
+                        .mapToObj(i -> Operations.set(utf8("k" + i), utf8("v"), 10 + i, null))
+                        .toArray(byte[][]::new));
+        assertThat(replica.nextExpiryMillis()).hasValue(11);
+        engine.db().getPerfContext().reset();
+        Entries.apply(replica, 5_000, List.of(Operations.removeExpired(10)));
+        assertThat(replica.nextExpiryMillis()).hasValue(21);
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(1L, 21L);
+    }
+
     /** This is like a queue: the first keys are removed, and a search for the next one begins before them. */
     @Test
     void aScanSkipsManyTombstonesOnlyBriefly() throws Exception {

@@ -26,6 +26,9 @@ public final class Round {
     /** The actions to run at the end of the round. Null after {@link #stopDeferring}. Guarded by this. */
     private @Nullable List<Runnable> actions = new ArrayList<>();
 
+    /** The first handoff among the actions, which is kept apart because it runs last. Guarded by this. */
+    private @Nullable Handoff handoff;
+
     /** @param isLastTask tells whether the round has no work after its current task */
     Round(BooleanSupplier isLastTask) {
         this.isLastTask = isLastTask;
@@ -52,6 +55,19 @@ public final class Round {
         }
     }
 
+    /** Like {@link #perform}, but leaves the round's handoff to the caller. Returns null if there is none. */
+    @Nullable
+    Handoff performUntilHandoff(Runnable work) {
+        CURRENT.set(this);
+        try {
+            work.run();
+            runActions();
+            return takeHandoff();
+        } finally {
+            end();
+        }
+    }
+
     /**
      * Runs the deferred actions now if the current task is the last of its round. Nothing is left to batch with them,
      * and the threads that they wake can work in parallel with the slow step that the caller is about to take.
@@ -65,6 +81,27 @@ public final class Round {
     }
 
     private void end() {
+        runActions();
+        var last = takeHandoff();
+        if (last != null) {
+            attempt(last);
+        }
+    }
+
+    private synchronized @Nullable Handoff takeHandoff() {
+        var taken = handoff;
+        handoff = null;
+        return taken;
+    }
+
+    /** Removes a deferred action, if the round has it. */
+    synchronized void cancel(Runnable action) {
+        if (actions != null) {
+            actions.remove(action);
+        }
+    }
+
+    private void runActions() {
         CURRENT.set(null);
         // Remove one action at a time, so that another thread can take over the remaining actions if one is slow.
         for (Runnable action; (action = nextAction()) != null; ) {
@@ -83,6 +120,10 @@ public final class Round {
      * @return a task that runs the actions that were deferred so far; empty if there are none
      */
     synchronized Optional<Runnable> stopDeferring() {
+        if (actions != null && handoff != null) {
+            actions.add(handoff);
+            handoff = null;
+        }
         var deferred = Optional.ofNullable(actions).filter(some -> !some.isEmpty());
         actions = null;
         return deferred.map(all -> () -> all.forEach(Round::attempt));
@@ -102,10 +143,15 @@ public final class Round {
     }
 
     private synchronized boolean defer(Runnable action) {
-        if (actions != null && !actions.contains(action)) {
+        if (actions == null) {
+            return false;
+        }
+        if (handoff == null && action instanceof Handoff first) {
+            handoff = first;
+        } else if (!action.equals(handoff) && !actions.contains(action)) {
             actions.add(action);
         }
-        return actions != null;
+        return true;
     }
 
     private static void attempt(Runnable action) {

@@ -14,7 +14,6 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.apache.pekko.dispatch.DispatcherPrerequisites;
 import org.apache.pekko.dispatch.ExecutorServiceConfigurator;
@@ -26,9 +25,13 @@ import org.jspecify.annotations.Nullable;
  * A thread pool that works in {@link Round rounds}. A worker runs the waiting tasks in order, and the tasks that these
  * create, until none is left. So a round grows with the load, and a lone task is not delayed.
  *
- * <p>Few workers make large batches, but a slow task must not hold up the others. So a monitor <em>detaches</em> a
+ * <p>Few workers make large batches, but a slow task must not hold up the others. So the {@link SlowTaskMonitor}
+ * <em>detaches</em> a
  * worker that has been in one task for some milliseconds, as Go's scheduler does: other threads take over the queue and
  * the round's deferred actions, and the detached worker exits when its task is done.
+ *
+ * <p>A worker that has run out of tasks gives up its place, and then performs the {@link Handoff} of its last round. So
+ * one thread evaluates, fsyncs and applies a lone write, and another thread takes the tasks that arrive meanwhile.
  *
  * <p>With a {@link Poller}, the executor is an event loop: its one worker polls for I/O between rounds, and the thread
  * that replaces a detached worker takes over the polling too. Thread-safe.
@@ -38,7 +41,6 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     private static final long MAX_ROUND_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private static final long SLOW_TASK_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
-    private static final long MONITOR_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     /**
      * How long an idle thread is kept. Longer than the intervals of an idle node's timers, so that they reuse threads.
@@ -84,7 +86,12 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
     private final AtomicInteger detached = new AtomicInteger();
     private final AtomicBoolean isMonitoring = new AtomicBoolean();
+
+    /** Whether more work has begun since the monitor's last check. */
+    private volatile boolean hasNewWork;
+
     private final Runnable wake = this::wake;
+    private final Runnable work = this::work;
     private final BooleanSupplier hasNoTasks = tasks::isEmpty;
 
     /**
@@ -126,16 +133,38 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
     /** Wakes one more worker, if there is a task for it. */
     private void wake() {
-        for (int now = working.get(); now < maxWorkers && (!tasks.isEmpty() || needsPolling()); now = working.get()) {
-            if (working.compareAndSet(now, now + 1)) {
-                super.execute(new Worker());
-                startMonitor();
-                return;
-            }
-        }
-        if (poller != null && !tasks.isEmpty()) {
+        if (takePlace()) {
+            super.execute(work);
+        } else if (poller != null && !tasks.isEmpty()) {
             poller.wakeUp();
         }
+    }
+
+    /** Counts one more worker as {@link #working}, if a place is free and there is a task for that worker. */
+    private boolean takePlace() {
+        for (int now = working.get(); now < maxWorkers && (!tasks.isEmpty() || needsPolling()); now = working.get()) {
+            if (working.compareAndSet(now, now + 1)) {
+                startMonitor();
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Runs on a thread for which a place was taken. */
+    private void work() {
+        do {
+            var handoff = new Worker().run();
+            if (handoff == null) {
+                return;
+            }
+            var round = new Round(() -> false);
+            round.perform(() -> {
+                handoff.runHere();
+                // This thread takes the resulting tasks itself.
+                round.cancel(wake);
+            });
+        } while (takePlace());
     }
 
     private boolean needsPolling() {
@@ -149,39 +178,57 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
     private void startMonitor() {
         if (!isMonitoring.get() && isMonitoring.compareAndSet(false, true)) {
-            super.execute(this::monitor);
+            SlowTaskMonitor.repeat(this::check);
+        } else if (!hasNewWork) {
+            hasNewWork = true;
         }
     }
 
-    /** Runs only while workers are busy, so that an idle node sleeps. */
-    private void monitor() {
-        do {
-            LockSupport.parkNanos(MONITOR_INTERVAL_NANOS);
-            long now = System.nanoTime();
+    /**
+     * Detaches slow workers, and returns whether the monitor must check again. The checks continue through the short
+     * gaps of a steady load, because restarting them costs a wake-up. They end otherwise, so that an idle node sleeps.
+     */
+    private boolean check() {
+        long now = System.nanoTime();
+        try {
             workers.forEach(worker -> worker.detachIfSlow(now));
-        } while (isBusy() && !isShutdown());
-        isMonitoring.set(false);
-        if (isBusy()) {
-            startMonitor();
+        } catch (RuntimeException | Error failure) {
+            // No thread could be started, so a place is lost. The handler of Pekko's threads stops the actor system.
+            var own = getThreadFactory().newThread(work);
+            own.getUncaughtExceptionHandler().uncaughtException(own, failure);
         }
+        if (hasNewWork) {
+            hasNewWork = false;
+            return true;
+        }
+        isMonitoring.set(false);
+        return isBusy() && !isShutdown() && isMonitoring.compareAndSet(false, true);
     }
 
-    private final class Worker implements Runnable {
+    private final class Worker {
         @SuppressWarnings("NullAway.Init") // Set by run(), before the monitor can see this worker.
         private volatile Round round;
 
         private volatile long taskBeganNanos;
         private volatile boolean isDetached;
 
-        @Override
-        public void run() {
+        /** Works until no task is left, and frees its place. Returns the handoff that the caller must perform, if any. */
+        @Nullable
+        Handoff run() {
             nextRound();
             workers.add(this);
             try {
                 while (takesTasks() && (needsPolling() ? pollForTasks() : !tasks.isEmpty())) {
-                    round.perform(this::runTasks);
+                    var handoff = round.performUntilHandoff(this::runTasks);
+                    if (handoff != null) {
+                        if (poller == null && tasks.isEmpty()) {
+                            return handoff;
+                        }
+                        handoff.run();
+                    }
                     nextRound();
                 }
+                return null;
             } finally {
                 (workers.remove(this) ? working : detached).decrementAndGet();
                 // A task may have arrived while all workers counted as working.

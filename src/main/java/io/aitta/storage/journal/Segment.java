@@ -23,7 +23,7 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One file of a {@link SegmentLog}: a header, and {@link Frames}. One thread writes. Any thread may {@link #read} what is
+ * One file of a {@link SegmentLog}: a header, and {@link Frames}. One thread at a time writes. Any thread may {@link #read} what is
  * durable.
  */
 final class Segment implements Closeable {

@@ -83,8 +83,7 @@ final class SegmentCleaner {
             inProgress = null;
             return true;
         }
-        boolean isDue = isSealed && oldest.liveBytes <= oldest.length() / SPARSE || hasTooMuchGarbage();
-        if (!isDue || System.nanoTime() - pausedUntil < 0 || !log.hasSpaceFor(oldest.liveBytes)) {
+        if (!isDue() || System.nanoTime() - pausedUntil < 0 || !log.hasSpaceFor(oldest.liveBytes)) {
             isSpaceLow = false;
             return false;
         }
@@ -94,6 +93,12 @@ final class SegmentCleaner {
             rewriteSome(oldest, nanos);
         }
         return true;
+    }
+
+    /** Whether the oldest segment should be deleted or rewritten. */
+    boolean isDue() {
+        var oldest = log.oldest();
+        return oldest != log.active() && oldest.liveBytes <= oldest.length() / SPARSE || hasTooMuchGarbage();
     }
 
     private boolean hasTooMuchGarbage() {

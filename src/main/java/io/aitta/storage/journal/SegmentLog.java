@@ -26,7 +26,7 @@ import org.apache.pekko.persistence.SnapshotSelectionCriteria;
  *   <li>After a failed write, {@link #repair} must succeed before the next one.
  * </ul>
  *
- * <p>One thread writes. Any thread may read, but must not be interrupted meanwhile, because that closes the file.
+ * <p>One thread at a time writes. Any thread may read, but must not be interrupted meanwhile, because that closes the file.
  */
 final class SegmentLog implements BinlogReader {
     /**

@@ -2,6 +2,7 @@ package io.aitta.storage.journal;
 
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.round.Handoff;
 import io.aitta.common.round.Round;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
@@ -14,20 +15,24 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The only thread that writes to a {@link SegmentLog}. All writes that arrive during a commit go into the next one
+ * The only writer of a {@link SegmentLog}. All writes that arrive during a commit go into the next one
  * together and are fsynced once, so the cost hardly grows with the number of replicas. A write never waits for others
  * to join it, and is never rejected because of a long queue: a replica would treat that as a failure of the journal.
  *
  * <p>A future succeeds only after its write is durable. If a commit fails, all writes fail until the log is repaired.
  * After a broken invariant, they fail until the node is restarted.
- * Futures complete on this thread, so their callbacks must not block.
+ *
+ * <p>A commit runs on the writer's own thread, or on a replica's thread that has nothing else to do ({@link Handoff}).
+ * Futures complete on the committing thread, so their callbacks must not block.
  */
 final class SegmentWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentWriter.class);
@@ -51,8 +56,23 @@ final class SegmentWriter implements AutoCloseable {
     private final Queue<Write<?>> queue = new ConcurrentLinkedQueue<>();
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
 
-    @SuppressWarnings("UnnecessaryLambda") // Always the same object, so that a Round runs the action only once.
-    private final Runnable wake = () -> LockSupport.unpark(thread);
+    /** Held by the thread that uses the log or the cleaner. That thread checks the queue again after it has unlocked. */
+    private final Lock writing = new ReentrantLock();
+
+    private final Handoff wake = new Handoff() {
+        @Override
+        public void run() {
+            LockSupport.unpark(thread);
+        }
+
+        @Override
+        public void runHere() {
+            // An interrupted thread would close the segment's file by writing to it.
+            if (Thread.currentThread().isInterrupted() || commitUnlessBusy()) {
+                run();
+            }
+        }
+    };
 
     private volatile boolean closing;
     /** The {@link System#nanoTime} at which the work in progress started; null if the writer is idle. */
@@ -117,7 +137,7 @@ final class SegmentWriter implements AutoCloseable {
      * Queues a change of one binlog.
      *
      * @param bytes an upper bound on the size of the change's events and snapshots
-     * @param change runs on the writer's thread, when the index shows all earlier changes of this binlog. It adds its
+     * @param change runs on the committing thread, when the index shows all earlier changes of this binlog. It adds its
      *     records to the list, or throws {@link JournalException} to fail only this change
      */
     <T> CompletableFuture<T> submit(String persistenceId, long bytes, Function<List<SegmentRecord>, T> change) {
@@ -169,12 +189,34 @@ final class SegmentWriter implements AutoCloseable {
             if (Thread.interrupted()) {
                 LOG.error("The journal's writer was interrupted, which should never happen; it continues");
             }
-            isCleaning = work();
+            writing.lock();
+            try {
+                isCleaning = work(true);
+            } finally {
+                writing.unlock();
+            }
         }
     }
 
-    /** @return whether the cleaner may have more to do */
-    private boolean work() {
+    /** Commits one group on the calling thread, and returns whether that leaves work for the writer's own thread. */
+    private boolean commitUnlessBusy() {
+        if (!writing.tryLock()) {
+            return false;
+        }
+        boolean hasMore;
+        try {
+            hasMore = closing || work(false) || state instanceof Failed;
+        } finally {
+            writing.unlock();
+        }
+        return hasMore || !queue.isEmpty();
+    }
+
+    /**
+     * @param mayClean false on a replica's thread, where the committed writes would wait for the cleaner
+     * @return whether the cleaner may have more to do
+     */
+    private boolean work(boolean mayClean) {
         var group = new ArrayList<Write<?>>();
         long begun = System.nanoTime();
         busySinceNanos = begun;
@@ -191,6 +233,9 @@ final class SegmentWriter implements AutoCloseable {
                 return false;
             }
             commit(group);
+            if (!mayClean) {
+                return cleaner.isDue();
+            }
             // The cleaner gets as much time as the writes, so that it keeps up with them.
             busySinceNanos = System.nanoTime();
             return cleaner.step(Math.max(MIN_CLEANING_NANOS, System.nanoTime() - begun));
@@ -270,12 +315,16 @@ final class SegmentWriter implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new JournalException("closing the journal was interrupted", e);
         }
+        // The thread of a replica may still be committing the last group.
+        writing.lock();
         try (log) {
             if (state instanceof Writing) {
                 log.markEnd();
             }
         } catch (IOException e) {
             throw new JournalException("closing the journal failed: " + e.getMessage(), e);
+        } finally {
+            writing.unlock();
         }
     }
 }

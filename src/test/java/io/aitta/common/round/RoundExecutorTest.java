@@ -65,7 +65,7 @@ class RoundExecutorTest {
         ended.get();
     }
 
-    private void repeatUntil(CompletableFuture<Void> ended) {
+    private void repeatUntil(CompletableFuture<?> ended) {
         if (!ended.isDone()) {
             executor.execute(() -> repeatUntil(ended));
         }
@@ -139,6 +139,74 @@ class RoundExecutorTest {
         }
         allAtOnce.awaitAdvanceInterruptibly(0);
         assertThat(done.availablePermits()).isZero();
+    }
+
+    /** A handoff that records which of its methods is called. */
+    private record Probe(CompletableFuture<Boolean> ranHere, Runnable work) implements Handoff {
+        Probe(Runnable work) {
+            this(new CompletableFuture<>(), work);
+        }
+
+        @Override
+        public void run() {
+            ranHere.complete(false);
+        }
+
+        @Override
+        public void runHere() {
+            ranHere.complete(true);
+            work.run();
+        }
+    }
+
+    /** Tries again if the monitor has taken the round's task for a slow one, as on a busy machine. */
+    private void runOnWorkerAsHandoff(Runnable work) throws Exception {
+        for (int i = 0; i < 100; i++) {
+            var probe = new Probe(work);
+            executor.execute(() -> Round.atEnd(probe));
+            if (probe.ranHere().get()) {
+                return;
+            }
+        }
+        throw new AssertionError("no worker has performed the handoff itself");
+    }
+
+    @Test
+    void aWorkerWithoutTasksPerformsItsHandoffAndTheTasksThatResult() throws Exception {
+        start(1);
+        var isSameThread = new CompletableFuture<Boolean>();
+        runOnWorkerAsHandoff(() -> {
+            var thread = Thread.currentThread();
+            executor.execute(() -> isSameThread.complete(thread == Thread.currentThread()));
+        });
+        assertThat(isSameThread.get()).isTrue();
+    }
+
+    @Test
+    void aHandoffThatBlocksHoldsUpNoTask() throws Exception {
+        start(1);
+        var gate = new CompletableFuture<Void>();
+        runOnWorkerAsHandoff(gate::join);
+        executor.execute(() -> gate.complete(null));
+        gate.get();
+    }
+
+    @Test
+    void aWorkerThatIsBusyOrSlowWakesTheOtherThread() throws Exception {
+        start(1);
+        var ofSlowTask = new Probe(() -> {});
+        executor.execute(() -> {
+            Round.atEnd(ofSlowTask);
+            ofSlowTask.ranHere().join();
+        });
+        assertThat(ofSlowTask.ranHere().get()).isFalse();
+
+        var ofBusyWorker = new Probe(() -> {});
+        executor.execute(() -> {
+            Round.atEnd(ofBusyWorker);
+            repeatUntil(ofBusyWorker.ranHere());
+        });
+        assertThat(ofBusyWorker.ranHere().get()).isFalse();
     }
 
     @Test

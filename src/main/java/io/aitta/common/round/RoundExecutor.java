@@ -97,7 +97,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     /**
      * @param maxDetached the most detached workers. Beyond that, a slow task keeps its worker, and queued tasks wait
      */
-    RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory) {
+    public RoundExecutor(int maxWorkers, int maxDetached, ThreadFactory factory) {
         this(maxWorkers, maxDetached, factory, null);
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Seeds;
 import io.aitta.Simulator;
+import io.aitta.common.round.RoundExecutor;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
@@ -16,9 +17,11 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -34,6 +37,13 @@ class SegmentFaultsTest {
 
     @TempDir
     Path directory;
+
+    private final RoundExecutor replicaThreads = new RoundExecutor(2, 0, Executors.defaultThreadFactory());
+
+    @AfterEach
+    void stop() {
+        replicaThreads.shutdown();
+    }
 
     /** The hash of each payload, by its sequence number. */
     private record Binlog(TreeMap<Long, Integer> events, TreeMap<Long, Integer> snapshots, long highest) {
@@ -139,7 +149,13 @@ class SegmentFaultsTest {
             var changes = new HashMap<String, CompletableFuture<Void>>();
             for (int i = 0; i < IDS.size(); i++) {
                 if (random.nextInt(1 + i * i * i) == 0) {
-                    changes.put(IDS.get(i), change(IDS.get(i)));
+                    String id = IDS.get(i);
+                    // A replica's thread commits its change itself, and so competes with the writer's thread.
+                    changes.put(
+                            id,
+                            random.nextBoolean()
+                                    ? change(id)
+                                    : Rig.await(CompletableFuture.supplyAsync(() -> change(id), replicaThreads)));
                 }
             }
             changes.forEach((id, change) -> {

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import com.google.common.collect.Iterables;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
 import io.aitta.kv.Evaluator.Request;
@@ -176,7 +177,7 @@ public final class RequestCursor {
             entry.countSessionOverhead(retries.overheadOf(stamp));
             retries.remember(
                     stamp, 0, Outcome.newBuilder().setBatch(kept).build().toByteArray(), entry.timestampMillis());
-            if (end == null && outcomes.stream().noneMatch(WriteDelay::mustBeSentAgain)) {
+            if (end == null && !Iterables.any(outcomes, WriteDelay::mustBeSentAgain)) {
                 retries.markComplete(stamp);
             }
         }

@@ -233,15 +233,17 @@ final class Waiters {
 
     /** Forgets lanes with their waiters. */
     void removeIf(Predicate<Lane> isGone) {
-        for (var lane : lanes.values().stream().filter(isGone).toList()) {
-            List.copyOf(lane.waiters.values()).forEach(this::remove);
-            lanes.remove(lane.id);
+        for (var lane : List.copyOf(lanes.values())) {
+            if (isGone.test(lane)) {
+                List.copyOf(lane.waiters.values()).forEach(this::remove);
+                lanes.remove(lane.id);
+            }
         }
         resumeQueues();
     }
 
     boolean hasAskedLane() {
-        boolean isAsking = lanes.values().stream().anyMatch(lane -> lane.isAsked);
+        boolean isAsking = !lanes.isEmpty() && lanes.values().stream().anyMatch(lane -> lane.isAsked);
         Invariant.check(isAsking || mayResume || held.isEmpty(), "a queue of waiters is held, but no lane is asked");
         return isAsking;
     }

@@ -277,7 +277,7 @@ final class PrimaryRole {
         if (entries.get(0).size() > SizeLimits.APPEND) {
             peer.largeBytes = entries.get(0).size();
         }
-        long bytes = entries.stream().mapToLong(Entry::size).sum();
+        long bytes = Entry.sizeOf(entries);
         peer.sent(last, bytes, now + peer.responseTimeout(config.retransmitNanos()));
     }
 

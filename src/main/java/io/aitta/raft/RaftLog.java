@@ -39,7 +39,7 @@ public final class RaftLog {
      * @param last the index of the last entry
      * @param endOffset the cumulative size in bytes of the log up to entry {@code last}, from an arbitrary origin
      */
-    private record Span(long last, long term, long endOffset) {}
+    private record Span(LogIndex last, Term term, long endOffset) {}
 
     private LogIndex base = LogIndex.ZERO;
     private Term baseTerm = Term.ZERO;
@@ -70,7 +70,7 @@ public final class RaftLog {
     }
 
     public LogIndex lastIndex() {
-        return spans.isEmpty() ? base : new LogIndex(spans.get(spans.size() - 1).last());
+        return spans.isEmpty() ? base : spans.get(spans.size() - 1).last();
     }
 
     public Term lastTerm() {
@@ -101,7 +101,7 @@ public final class RaftLog {
     /** @throws IllegalStateException unless {@link #covers} */
     public Term termAt(LogIndex index) {
         Invariant.check(covers(index), "term of %s asked of a log %s..%s", index, base, lastIndex());
-        return index.equals(base) ? baseTerm : new Term(spans.get(spanOf(index)).term());
+        return index.equals(base) ? baseTerm : spans.get(spanOf(index)).term();
     }
 
     /** Whether the entry at {@code index} is in memory with its command. */
@@ -151,9 +151,9 @@ public final class RaftLog {
         long offset = baseOffset;
         for (int i = 0; i < spans.size(); i++) {
             var span = spans.get(i);
-            if (i == spans.size() - 1 || spans.get(i + 1).term() != span.term()) {
-                var last = new LogIndex(span.last());
-                runs.add(new Run(first, last, new Term(span.term()), span.endOffset() - offset));
+            if (i == spans.size() - 1 || !spans.get(i + 1).term().equals(span.term())) {
+                var last = span.last();
+                runs.add(new Run(first, last, span.term(), span.endOffset() - offset));
                 first = last.next();
                 offset = span.endOffset();
             }
@@ -174,11 +174,11 @@ public final class RaftLog {
             Invariant.check(!lastTerm().isNewerThan(entry.term()), "term %s after %s", entry.term(), lastTerm());
             int last = spans.size() - 1;
             var span = new Span(
-                    entry.index().value(),
-                    entry.term().value(),
+                    entry.index(),
+                    entry.term(),
                     endOffsetOf(last) + entry.command().size());
             if (last >= 0
-                    && spans.get(last).term() == span.term()
+                    && spans.get(last).term().equals(span.term())
                     && span.endOffset() - endOffsetOf(last - 1) <= SPAN_BYTES) {
                 spans.set(last, span);
             } else {
@@ -202,7 +202,7 @@ public final class RaftLog {
         if (kept.equals(base)) {
             spans.clear();
         } else {
-            var shortened = new Span(kept.value(), termAt(kept).value(), offsetOf(kept));
+            var shortened = new Span(kept, termAt(kept), offsetOf(kept));
             spans.subList(spanOf(kept), spans.size()).clear();
             spans.add(shortened);
         }
@@ -218,7 +218,7 @@ public final class RaftLog {
         var membership = membershipAt(index);
         long offset = offsetOf(index);
         evict(index);
-        spans.removeIf(span -> span.last() <= index.value());
+        spans.removeIf(span -> !span.last().isAfter(index));
         memberships.headMap(index, true).clear();
         base = index;
         baseTerm = term;
@@ -233,7 +233,7 @@ public final class RaftLog {
         int old = spans.size() - RECENT_SPANS;
         var kept = new ArrayList<Span>();
         for (int i = 0; i < spans.size(); i++) {
-            if (i + 1 >= old || spans.get(i).term() != spans.get(i + 1).term()) {
+            if (i + 1 >= old || !spans.get(i).term().equals(spans.get(i + 1).term())) {
                 kept.add(spans.get(i));
             }
         }
@@ -260,8 +260,7 @@ public final class RaftLog {
         for (var run : runs) {
             long count = run.last().value() - run.first().value() + 1;
             if (count > 0) {
-                spans.add(new Span(
-                        lastIndex().value() + count, run.term().value(), endOffsetOf(spans.size() - 1) + run.bytes()));
+                spans.add(new Span(lastIndex().plus(count), run.term(), endOffsetOf(spans.size() - 1) + run.bytes()));
             }
         }
         memberships.putAll(changes);
@@ -308,7 +307,7 @@ public final class RaftLog {
         int high = spans.size() - 1;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (spans.get(middle).last() >= index.value()) {
+            if (spans.get(middle).last().value() >= index.value()) {
                 high = middle;
             } else {
                 low = middle + 1;
@@ -330,10 +329,11 @@ public final class RaftLog {
         }
         int position = spanOf(index);
         var span = spans.get(position);
-        long before = position == 0 ? base.value() : spans.get(position - 1).last();
+        long before =
+                position == 0 ? base.value() : spans.get(position - 1).last().value();
         long startOffset = endOffsetOf(position - 1);
         // In floating point, because the bytes of a merged span times its entries can exceed a long.
         double scaled = (double) (span.endOffset() - startOffset) * (index.value() - before);
-        return startOffset + Math.round(scaled / (span.last() - before));
+        return startOffset + Math.round(scaled / (span.last().value() - before));
     }
 }

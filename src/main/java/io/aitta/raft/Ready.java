@@ -20,10 +20,10 @@ public final class Ready {
     public record Outgoing(NodeId to, PeerMessage message) {}
 
     private final List<Effect> before = new ArrayList<>(0);
-    private final List<Outgoing> early = new ArrayList<>(2);
-    private final List<BinlogEvent> events = new ArrayList<>(1);
-    private final List<Outgoing> late = new ArrayList<>(2);
-    private final List<Effect> effects = new ArrayList<>(2);
+    private final List<Outgoing> early = new ArrayList<>(0);
+    private final List<BinlogEvent> events = new ArrayList<>(0);
+    private final List<Outgoing> late = new ArrayList<>(0);
+    private final List<Effect> effects = new ArrayList<>(0);
 
     public List<Effect> before() {
         return before;

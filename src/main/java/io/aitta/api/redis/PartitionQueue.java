@@ -28,9 +28,9 @@ final class PartitionQueue {
     private static final int MAX_READS_OF_RUN = 256;
 
     /** Follow-up steps of commands whose first steps have completed. */
-    private final ArrayDeque<Step> continued = new ArrayDeque<>();
+    private final ArrayDeque<Step> continued = new ArrayDeque<>(0);
     /** First steps of commands, which come after {@link #continued}. */
-    private final ArrayDeque<Step> waiting = new ArrayDeque<>();
+    private final ArrayDeque<Step> waiting = new ArrayDeque<>(1);
 
     private final boolean spansPartitions;
 

@@ -295,7 +295,8 @@ final class Pipeline {
         if (group.isEmpty() || account.isClosed()) {
             return;
         }
-        var wanted = group.stream().filter(this::mayRun).toList();
+        var wanted = new ArrayList<>(group);
+        wanted.removeIf(step -> !mayRun(step));
         var running = wanted.isEmpty()
                 ? CompletableFuture.<Void>completedFuture(null)
                 : services.steps().runFirst(wanted, client.levelOfKeyReads(), services.deadline());

@@ -142,8 +142,13 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
             group.forEach(step -> step.error = paused);
             return CompletableFuture.completedFuture(null);
         }
-        var writes = group.stream().map(step -> step.write(step.isRepeatable)).toList();
-        var missing = new AtomicInteger(writes.stream().mapToInt(Write::weight).sum());
+        var writes = new ArrayList<Write>(group.size());
+        var missing = new AtomicInteger();
+        for (var step : group) {
+            var write = step.write(step.isRepeatable);
+            writes.add(write);
+            missing.addAndGet(write.weight());
+        }
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
             var step = group.get(response.position());

@@ -24,7 +24,7 @@ public final class Round {
     private final BooleanSupplier isLastTask;
 
     /** The actions to run at the end of the round. Null after {@link #stopDeferring}. Guarded by this. */
-    private @Nullable List<Runnable> actions = new ArrayList<>();
+    private @Nullable List<Runnable> actions = new ArrayList<>(0);
 
     /** The first handoff among the actions, which is kept apart because it runs last. Guarded by this. */
     private @Nullable Handoff handoff;

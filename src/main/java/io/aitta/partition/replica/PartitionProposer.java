@@ -128,7 +128,11 @@ class PartitionProposer implements Proposer {
                 context.node.splits().due(local.id(), local.slots()).isPresent();
         current.yieldLocks(isSplitDue || local.readsWaitAtLock);
         var batches = new ArrayList<Replica.Write>(writes.size());
-        writes.stream().filter(write -> !park(write, current)).forEach(batches::add);
+        for (var write : writes) {
+            if (!park(write, current)) {
+                batches.add(write);
+            }
+        }
         if (batches.isEmpty() && !current.hasNews()) {
             return new Proposal(null, List.of(), List.of(), 0);
         }

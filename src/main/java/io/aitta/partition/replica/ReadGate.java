@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import com.google.common.collect.Iterables;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -168,7 +169,7 @@ public final class ReadGate {
     }
 
     private Optional<Reading> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
-        if (gets.stream().allMatch(Queries::needsOnlyValue)) {
+        if (Iterables.all(gets, Queries::needsOnlyValue)) {
             return read(gets, level);
         }
         if (!commands.tryAcquire()) {
@@ -197,7 +198,7 @@ public final class ReadGate {
      * of XRANGE commands would fill the heap.
      */
     public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
-        return gets.stream().allMatch(Queries::needsOnlyValue)
+        return Iterables.all(gets, Queries::needsOnlyValue)
                 ? read(gets, level)
                 : readChecked(level, permission -> readForOneTurn(gets, level, permission), unused -> {});
     }

@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import static io.aitta.partition.routing.LaneDeadlines.isLate;
 import static io.aitta.partition.routing.LaneDeadlines.isOverdue;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
@@ -356,7 +357,7 @@ final class Lane {
             requeueUnwritten(batch.writes.get(i), WriteDelay.BATCH_CUT);
         }
         var lastCall = batch.writes.get(replies.size() - 1).call;
-        if (misrouted.isEmpty() && setAside.stream().noneMatch(aside -> aside.write().call == lastCall)) {
+        if (misrouted.isEmpty() && !Iterables.any(setAside, aside -> aside.write().call == lastCall)) {
             yieldToOtherCalls(lastCall);
         }
         if (!setAside.isEmpty()) {

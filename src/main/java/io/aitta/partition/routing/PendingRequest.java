@@ -14,7 +14,6 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -219,13 +218,15 @@ abstract class PendingRequest {
         }
 
         void onWritten(Replica.Written written) {
-            then.accept(
-                    isCommitted(written)
-                            ? written.outcomes().stream()
-                                    .<WriteReply>map(
-                                            outcome -> new WriteReply.Done(outcome, written.index(), written.stages()))
-                                    .toList()
-                            : Collections.nCopies(written.outcomes().size(), new WriteReply.Ordered(written.index())));
+            var replies = new ArrayList<WriteReply>(written.outcomes().size());
+            boolean isCommitted = isCommitted(written);
+            for (byte[] outcome : written.outcomes()) {
+                replies.add(
+                        isCommitted
+                                ? new WriteReply.Done(outcome, written.index(), written.stages())
+                                : new WriteReply.Ordered(written.index()));
+            }
+            then.accept(replies);
         }
 
         @Override

@@ -32,18 +32,16 @@ public record MessageBatch(
     public record Envelope(PartitionId partition, PeerMessage message) {
         /** The approximate size in bytes. */
         public long size() {
-            long bytes = ENVELOPE_BYTES;
-            if (message instanceof PeerMessage.Append append) {
-                for (Entry entry : append.entries()) {
-                    bytes += entry.size();
-                }
-            }
-            return bytes;
+            return ENVELOPE_BYTES + (message instanceof PeerMessage.Append append ? Entry.sizeOf(append.entries()) : 0);
         }
     }
 
     long size() {
-        return ENVELOPE_BYTES + envelopes.stream().mapToLong(Envelope::size).sum();
+        long bytes = ENVELOPE_BYTES;
+        for (var envelope : envelopes) {
+            bytes += envelope.size();
+        }
+        return bytes;
     }
 
     /**

@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.journal.SegmentRecord.Kind;
 import io.aitta.storage.rocksdb.Corruption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
@@ -28,9 +29,8 @@ final class SegmentJournal implements JournalEngine {
 
     /** Writes events atomically. Fails unless their sequence numbers are higher than all earlier ones. */
     CompletableFuture<Void> append(String persistenceId, List<EventRow> events) {
-        var records = events.stream()
-                .map(event -> new SegmentRecord(Kind.EVENT, persistenceId, event))
-                .toList();
+        var records = new ArrayList<SegmentRecord>(events.size());
+        events.forEach(event -> records.add(new SegmentRecord(Kind.EVENT, persistenceId, event)));
         return writer.submit(persistenceId, Frames.maxFrameBytes(records), frame -> {
             long highest = index.highest(persistenceId);
             for (var event : events) {

@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.Iterables;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowBatch;
@@ -131,7 +132,7 @@ final class ExpiryIndex {
 
     /** Updates the bounds after a batch has been written to the store. */
     void written(RowBatch batch) {
-        if (batch.deletedRanges().values().stream().anyMatch(to -> RowLayout.typeOf(to) > RowLayout.EXPIRY)) {
+        if (Iterables.any(batch.deletedRanges().values(), to -> RowLayout.typeOf(to) > RowLayout.EXPIRY)) {
             cleared();
         }
         batch.rows().forEach((key, row) -> {

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.common.collect.Iterables;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
@@ -229,7 +230,7 @@ final class RocksReplica implements ReplicaStore {
     @Override
     public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
         return withOptimisticRead("read keys", () -> {
-            if (gets.size() > MAX_GETS_AT_ONCE || !gets.stream().allMatch(Queries::needsOnlyValue)) {
+            if (gets.size() > MAX_GETS_AT_ONCE || !Iterables.all(gets, Queries::needsOnlyValue)) {
                 return getOneByOne(gets, nowMillis, locked, onSnapshot);
             }
             var rowKeys = new ArrayList<byte[]>(gets.size());

@@ -47,11 +47,16 @@ public final class Sockets {
     /** The longest wait for the event loops to stop. A loop takes long only if all its threads run slow commands. */
     private static final int STOP_TIMEOUT_SECONDS = 2;
 
-    private static final ByteBufAllocator HEAP = new HeapAllocator();
+    private static final int SMALL_READ_BYTES = 2048;
     /** Sizes each read by the previous ones, from 512 bytes to 64 KiB. */
-    private static final RecvByteBufAllocator READ_SIZES = new AdaptiveRecvByteBufAllocator(512, 2048, 64 << 10);
+    private static final RecvByteBufAllocator READ_SIZES =
+            new AdaptiveRecvByteBufAllocator(512, SMALL_READ_BYTES, 64 << 10);
 
     private final List<RoundEventLoop> loops;
+
+    /** One for each of the {@link #loops}. */
+    private final List<HeapAllocator> allocators;
+
     private final List<Channel> listeners = new CopyOnWriteArrayList<>();
     /** The index of the loop that got the last connection, for round-robin assignment. Confined to the first loop. */
     private int nextLoop;
@@ -68,6 +73,7 @@ public final class Sockets {
         loops = Stream.generate(() -> new RoundEventLoop(threads))
                 .limit(RoundExecutor.Configurator.threads(dispatcher))
                 .toList();
+        allocators = loops.stream().map(loop -> new HeapAllocator()).toList();
         classic.registerOnTermination((Runnable) () -> close().join());
     }
 
@@ -129,7 +135,7 @@ public final class Sockets {
             var channel = (SocketChannel) accepted;
             nextLoop = (nextLoop + 1) % loops.size();
             try {
-                configure(channel);
+                configure(channel, allocators.get(nextLoop));
                 acceptor.accept(channel, loops.get(nextLoop));
             } catch (ChannelException gone) {
                 // Some systems reject the options of a socket that the client has reset already.
@@ -150,9 +156,9 @@ public final class Sockets {
         }
     }
 
-    private static void configure(SocketChannel channel) {
+    private static void configure(SocketChannel channel, ByteBufAllocator allocator) {
         var config = channel.config();
-        config.setAllocator(HEAP);
+        config.setAllocator(allocator);
         config.setRecvByteBufAllocator(READ_SIZES);
         config.setAllowHalfClosure(true);
         config.setTcpNoDelay(true);
@@ -168,9 +174,14 @@ public final class Sockets {
 
     /** Keeps buffers in the heap, which has a budget. Netty's pools would hold native memory, which has none. */
     private static final class HeapAllocator extends AbstractByteBufAllocator {
+        /** Serves the small reads of one event loop in turn. A TLS handler keeps it while a record is incomplete. */
+        private final ByteBuf reused = heapBuffer(SMALL_READ_BYTES, SMALL_READ_BYTES);
+
         @Override
         public ByteBuf ioBuffer(int initialCapacity) {
-            return heapBuffer(initialCapacity);
+            return initialCapacity <= SMALL_READ_BYTES && reused.refCnt() == 1
+                    ? reused.clear().retain()
+                    : heapBuffer(initialCapacity);
         }
 
         @Override

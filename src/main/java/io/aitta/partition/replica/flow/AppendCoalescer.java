@@ -68,7 +68,7 @@ public final class AppendCoalescer {
      * @return a new group, which the caller must send to the log; empty if the message has joined an earlier group
      */
     public synchronized Optional<Group> add(NodeId from, Append append) {
-        long bytes = append.entries().stream().mapToLong(Entry::size).sum();
+        long bytes = Entry.sizeOf(append.entries());
         var group = open != null && open.isContinuedBy(from, append) && open.bytes + bytes <= SizeLimits.APPEND
                 ? open
                 : new Group(from, append);

@@ -2,7 +2,9 @@ package io.aitta.api;
 
 import io.aitta.common.UserSyntax;
 import io.aitta.metrics.Outcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -15,6 +17,7 @@ final class ErrorLog {
     private static final Logger LOG = LoggerFactory.getLogger("io.aitta.requests");
 
     private final LogLimiter limiter;
+    private final AtomicBoolean hasLoggedStart = new AtomicBoolean();
 
     ErrorLog(int maxPerSecond) {
         limiter = new LogLimiter(
@@ -22,7 +25,16 @@ final class ErrorLog {
     }
 
     void log(RequestContext context, ApiException error, Outcome outcome, long nanos) {
-        Level level = outcome == Outcome.FAULT ? Level.ERROR : outcome.isFailure() ? Level.WARN : Level.INFO;
+        if (error.reason() == ErrorReason.STARTING) {
+            // Clients poll a starting node. If the start takes too long, StartupLog warns with the cause.
+            if (!hasLoggedStart.getAndSet(true)) {
+                LOG.info("Clients are told to retry until this node has started. Their requests are not logged");
+            }
+            return;
+        }
+        // A graceful stop ends the streams of all connected clients, which continue on another node.
+        boolean isTrouble = outcome.isFailure() && error.reason() != ErrorReason.STOPPING;
+        Level level = outcome == Outcome.FAULT ? Level.ERROR : isTrouble ? Level.WARN : Level.INFO;
         if (!LOG.isEnabledForLevel(level) || !limiter.tryAcquire()) {
             return;
         }

@@ -20,14 +20,19 @@ public final class TableNames {
             return ApiException.inField(ErrorReason.BAD_TABLE_NAME, "table", Names.notATable(name));
         }
         if (topology.getEpoch() == 0) {
-            return ApiException.of(
-                    ErrorReason.PARTITION_NOT_FOUND,
-                    "this node is starting and does not know the tables yet; try again, or ask another node");
+            return notKnownYet();
         }
         var names = topology.getTablesList().stream().map(Table::getName).toList();
         String hint = Names.known(names, "tables", TABLES_SHOWN);
         return ApiException.of(ErrorReason.TABLE_NOT_FOUND, "there is no table '" + name + "'; " + hint)
                 .with("table", name);
+    }
+
+    /** The retryable error of a node that has no topology yet. */
+    public static ApiException notKnownYet() {
+        return ApiException.of(
+                ErrorReason.STARTING,
+                "this node is starting and does not know the tables yet; try again, or ask another node");
     }
 
     public static ApiException isProtected(String name) {

@@ -118,6 +118,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 node.tables(),
                 node.admission(),
                 node.metrics(),
+                node.health()::isStarting,
                 settings.grpc().defaultDeadline(),
                 settings.grpc().idleTimeout());
         return new Servers(

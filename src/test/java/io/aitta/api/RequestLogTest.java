@@ -23,6 +23,7 @@ import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
 import io.aitta.proto.v1.SetResponse;
+import io.aitta.proto.v1.Topology;
 import io.grpc.Metadata;
 import io.grpc.Status.Code;
 import io.grpc.stub.MetadataUtils;
@@ -108,6 +109,23 @@ class RequestLogTest {
                         "{\"request_id\":\"order-7\"}",
                         "{\"trace_id\":\"" + TRACE + "\"}",
                         "{\"reason\":\"NO_QUORUM\"}");
+    }
+
+    @Test
+    void aStartingNodeLogsOneLineForAllRequestsAndNoWarning() {
+        open.topology.publish(Topology.getDefaultInstance());
+        for (int i = 0; i < 3; i++) {
+            rejected(() -> kv().get(get("k").build())).with(Code.UNAVAILABLE, "STARTING");
+        }
+        assertThat(problems()).extracting(ILoggingEvent::getLevel).containsExactly(Level.INFO);
+    }
+
+    @Test
+    void aStoppingNodeRejectsRequestsWithoutAWarning() {
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(new Rejection(ErrorReason.STOPPING, "this node is stopping"));
+        rejected(() -> kv().set(set("k", VALUE).build())).with(Code.UNAVAILABLE, "STOPPING");
+        assertThat(problems()).extracting(ILoggingEvent::getLevel).containsExactly(Level.INFO);
     }
 
     @Test

@@ -43,6 +43,10 @@ public final class HealthChecks {
         return notReady.get();
     }
 
+    public boolean isStarting() {
+        return notStarted.get().isPresent();
+    }
+
     public boolean isReady() {
         return readinessProblem().isEmpty();
     }

@@ -65,6 +65,11 @@ public record Command(String name, int arity, Right right, Keys keys, boolean ex
         };
     }
 
+    /** As in Redis, handshakes, INFO and Pub/Sub are allowed. PING is not, because scripts wait for its PONG. */
+    boolean isRejectedWhileLoading() {
+        return keys != Keys.NONE || name.equals("ping");
+    }
+
     boolean usesScripts() {
         return ScriptRegistry.isEval(name) || name.equals("script");
     }

@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import io.aitta.api.LogLimiter;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
+import io.aitta.api.TableNames;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.resp.Errors;
@@ -159,6 +160,9 @@ public final class CommandDispatcher {
                 throw request.rejection;
             }
             services.permissions().admit(request);
+            if (services.isLoading() && command.isRejectedWhileLoading() && !client.isOnSentinelPort) {
+                throw TableNames.notKnownYet();
+            }
             if (client.isInSubscribedMode() && !command.isAllowedInSubscribedMode()) {
                 throw new RedisException(
                         "ERR Can't execute '" + command.name()

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.TableNames;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.DataCommands;
@@ -31,7 +32,9 @@ public final class Databases {
             if (Numbers.read(request.bytes(1)).isPresent()
                     && !request.services.routing().now().hasTable(table)) {
                 if (!table.equals("0")) {
-                    throw new RedisException("ERR DB index is out of range");
+                    throw request.services.isLoading()
+                            ? TableNames.notKnownYet()
+                            : new RedisException("ERR DB index is out of range");
                 }
                 table = Client.DEFAULT_TABLE;
             }
@@ -44,7 +47,10 @@ public final class Databases {
         if (table.startsWith("_")) {
             throw new RedisException("ERR the table '" + table + "' is a system table");
         }
-        request.services.table(table);
+        // SELECT 0 is part of some clients' handshakes, which must succeed while the node is loading.
+        if (!request.services.isLoading() || !table.equals(Client.DEFAULT_TABLE)) {
+            request.services.table(table);
+        }
         request.client.table = table;
     }
 

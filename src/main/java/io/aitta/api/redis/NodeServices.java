@@ -13,12 +13,14 @@ import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.Admin;
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
  * The parts of the node that the port needs, and its time limits.
  *
  * @param admission limits the requests in flight across all ports, and provides the per-request limits
+ * @param isStarting whether the node has yet to join its cluster or to replay its binlogs
  * @param deadline the maximum duration of one command
  * @param authenticationTimeout the time after which a connection is closed if its client must authenticate but has
  *     not
@@ -34,6 +36,7 @@ public record NodeServices(
         Routing routing,
         AdmissionControl admission,
         Metrics metrics,
+        BooleanSupplier isStarting,
         Duration deadline,
         Duration authenticationTimeout) {
     public Broadcaster broadcaster() {

@@ -9,6 +9,7 @@ import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PipelineWindow;
 import io.aitta.api.RequestContext;
 import io.aitta.api.redis.Statistics.Total;
+import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ReplyWriter;
@@ -386,7 +387,16 @@ final class Pipeline {
 
     private void fail(PendingCommand run, Throwable failure) {
         var error = Errors.of(failure);
-        responded(run, Reply.error(error.getMessage()));
+        String reply = error.getMessage();
+        if (Errors.isOutage(error) && services.node().isStarting().getAsBoolean()) {
+            error = Errors.whileStarting(error);
+            // Redis Cluster clients retry CLUSTERDOWN, but not all of them retry LOADING.
+            if (!ReplicationView.of(services.routing().now(), client.table, client.isExternal)
+                    .isCluster()) {
+                reply = error.getMessage();
+            }
+        }
+        responded(run, Reply.error(reply));
         if (run.hasBlocked) {
             dispatch.recorder.streamFailed(run.context(), Errors.toApiException(error));
         } else {

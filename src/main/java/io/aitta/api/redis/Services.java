@@ -49,6 +49,14 @@ public record Services(
         return node.routing();
     }
 
+    /**
+     * Whether the node has no topology yet, and so can serve no data. A restarted node has its topology on disk, and
+     * tries each command: the command may be forwarded, or wait for a primary.
+     */
+    public boolean isLoading() {
+        return node.topology().current().getEpoch() == 0;
+    }
+
     /** @throws io.aitta.api.ApiException if there is no such table */
     TableRoutes table(String name) {
         return routing().now().table(name);

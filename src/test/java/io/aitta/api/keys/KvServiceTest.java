@@ -277,7 +277,7 @@ class KvServiceTest {
     void aNodeWithoutATopologyDoesNotReportTheTableAsMissing() {
         open.topology.publish(Topology.getDefaultInstance());
         rejected(() -> kv.get(get("k").build()))
-                .with(Code.UNAVAILABLE, "PARTITION_NOT_FOUND")
+                .with(Code.UNAVAILABLE, "STARTING")
                 .saying("this node is starting")
                 .toBeRetried();
     }

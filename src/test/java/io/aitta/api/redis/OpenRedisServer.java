@@ -51,6 +51,7 @@ public final class OpenRedisServer implements AutoCloseable {
             new NodeClock(),
             partition -> false);
     final RedisServer server;
+    volatile boolean isStarting;
 
     public OpenRedisServer(Topology first, PortSecurity protection, int connections) {
         this(first, protection, connections, Duration.ofMinutes(2));
@@ -99,6 +100,7 @@ public final class OpenRedisServer implements AutoCloseable {
                                 new Routing(topology),
                                 new AdmissionControl(LIMITS),
                                 metrics,
+                                () -> isStarting,
                                 Duration.ofSeconds(2),
                                 authenticationTimeout))
                 .toCompletableFuture()

@@ -478,6 +478,40 @@ class RedisServerTest {
     }
 
     @Test
+    void aStartingNodeWithoutATopologyIsLoadingButAcceptsHandshakes() throws Exception {
+        try (var node = new OpenRedisServer(Topology.getDefaultInstance(), PortSecurity.NONE, 2);
+                var redis = node.client();
+                var sentinel = node.sentinelClient()) {
+            assertThat(redis.call("HELLO", "2")).asString().contains("standalone");
+            assertThat(redis.call("CLIENT", "SETNAME", "app")).isEqualTo("OK");
+            assertThat(redis.call("SELECT", "0")).isEqualTo("OK");
+            assertThat(redis.call("INFO")).asString().contains("loading:1");
+            assertThat(redis.call("PING")).asString().startsWith("-LOADING");
+            assertThat(redis.call("SET", "a", "1")).asString().startsWith("-LOADING");
+            assertThat(redis.call("FLUSHALL")).asString().startsWith("-LOADING");
+            assertThat(sentinel.call("PING")).isEqualTo("PONG");
+
+            node.topology.publish(FakeTopology.of(3, "default", 1));
+            assertThat(redis.call("INFO")).asString().contains("loading:0");
+            assertThat(redis.call("SET", "a", "1")).isEqualTo("OK");
+        }
+    }
+
+    @Test
+    void aStartingNodeWithATopologyRepliesLoadingOnlyToCommandsThatFindNoPrimary() throws Exception {
+        try (var node = new OpenRedisServer(FakeTopology.of(3, "default", 1), PortSecurity.NONE, 1);
+                var redis = node.client()) {
+            node.isStarting = true;
+            assertThat(redis.call("SET", "a", "1")).isEqualTo("OK");
+            node.partitions.onWrite = (partition, operation) ->
+                    CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_PRIMARY, "nobody there"));
+            assertThat(redis.call("SET", "a", "1")).isEqualTo("-LOADING this node is starting: nobody there");
+            node.isStarting = false;
+            assertThat(redis.call("SET", "a", "1")).isEqualTo("-CLUSTERDOWN nobody there");
+        }
+    }
+
+    @Test
     void infoWorksWithoutAPrimary() throws Exception {
         try (var node = new OpenRedisServer(FakeTopology.of(3, "default", 16), PortSecurity.NONE, 1);
                 var redis = node.client()) {

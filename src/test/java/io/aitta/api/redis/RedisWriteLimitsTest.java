@@ -117,6 +117,7 @@ class RedisWriteLimitsTest {
                                 new Routing(open.topology),
                                 new AdmissionControl(OpenRedisServer.LIMITS),
                                 open.metrics,
+                                () -> false,
                                 Duration.ofSeconds(5),
                                 Duration.ofMinutes(2)))
                 .toCompletableFuture()

@@ -78,7 +78,7 @@ final class ServerInfo {
             return CompletableFuture.completedFuture(finish());
         }
         section("Memory", memory());
-        section("Persistence", Map.of("loading", 0, "aof_enabled", 1));
+        section("Persistence", Map.of("loading", request.services.isLoading() ? 1 : 0, "aof_enabled", 1));
         section("Stats", stats());
         var replication = request.replication();
         section("Replication", replication.info(request.services.node().self()));

@@ -2,6 +2,7 @@ package io.aitta.api.redis.resp;
 
 import io.aitta.api.ApiException;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.proto.v1.ErrorReason;
 
 /** Translates between the errors of the node and error replies. */
 public final class Errors {
@@ -19,6 +20,18 @@ public final class Errors {
 
     public static RedisException of(ApiException error) {
         return new RedisException(error.reason(), RedisException.text(error.reason(), error.message()), error);
+    }
+
+    /** Whether a command was rejected because its partition has no reachable primary or majority. */
+    public static boolean isOutage(RedisException error) {
+        return error.reason() == ErrorReason.NO_PRIMARY || error.reason() == ErrorReason.NO_QUORUM;
+    }
+
+    /** Translates an {@linkplain #isOutage outage} on a node that has not started yet to LOADING. */
+    public static RedisException whileStarting(RedisException outage) {
+        return of(ApiException.of(
+                ErrorReason.STARTING,
+                "this node is starting: " + toApiException(outage).message()));
     }
 
     /** Converts an error reply for the node's metrics and logs. */

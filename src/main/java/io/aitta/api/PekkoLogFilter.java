@@ -6,15 +6,29 @@ import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Marker;
 
 /**
  * Limits the rate of warnings and errors of each of Pekko's loggers. Pekko logs a line for every malformed request or
- * frame, so anyone who can reach a port could fill the disk with them. Installed by aitta-logback.xml. Thread-safe.
+ * frame, so anyone who can reach a port could fill the disk with them. Also drops the warnings that are part of every
+ * healthy start and stop, unless their logger is set to DEBUG. Installed by aitta-logback.xml. Thread-safe.
  */
 public final class PekkoLogFilter extends TurboFilter {
     private static final int LINES_PER_SECOND = 5;
+
+    /**
+     * A peer has not opened its port yet, or has closed it. If that is a problem, the failure detector, the replication
+     * connections or StartupLog warn. Timeouts, unknown hosts and TLS errors do not match.
+     */
+    private static final Pattern PEER_IS_NOT_RUNNING =
+            Pattern.compile("\\[outbound connection to .* Upstream failed, cause: StreamTcpException: .*"
+                    + "(Connection refused|Connection reset|Broken pipe|connection has been aborted)");
+
+    /** A member that has just joined does not respond yet. From the fifth attempt, Pekko logs an error. */
+    private static final Pattern COORDINATOR_RETRIES =
+            Pattern.compile("\\w+: The ShardCoordinator was unable to (update a distributed|get an initial) state");
 
     private final Map<Logger, LogLimiter> limiters = new ConcurrentHashMap<>();
 
@@ -26,11 +40,22 @@ public final class PekkoLogFilter extends TurboFilter {
                 && level.isGreaterOrEqual(Level.WARN)
                 && level.isGreaterOrEqual(logger.getEffectiveLevel())
                 && logger.getName().startsWith("org.apache.pekko.");
+        if (isLimited && isRoutine(logger, level, format)) {
+            return FilterReply.DENY;
+        }
         return isLimited
                         && !limiters.computeIfAbsent(logger, PekkoLogFilter::limiter)
                                 .tryAcquire()
                 ? FilterReply.DENY
                 : FilterReply.NEUTRAL;
+    }
+
+    private static boolean isRoutine(Logger logger, Level level, @Nullable String message) {
+        return message != null
+                && level.equals(Level.WARN)
+                && logger.getEffectiveLevel().isGreaterOrEqual(Level.INFO)
+                && (PEER_IS_NOT_RUNNING.matcher(message).lookingAt()
+                        || COORDINATOR_RETRIES.matcher(message).lookingAt());
     }
 
     private static LogLimiter limiter(Logger limited) {

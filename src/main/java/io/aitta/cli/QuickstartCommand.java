@@ -164,6 +164,8 @@ final class QuickstartCommand extends CliCommand {
         var command = new ArrayList<>(Jvm.command());
         command.addAll(List.of(
                 "-XX:+UseSerialGC",
+                // With the default, loading the classes causes three full collections before the ports are open.
+                "-XX:MetaspaceSize=256m",
                 "-XX:+ExitOnOutOfMemoryError",
                 // As in the launcher: with less inlining, C2 warms a node up sooner.
                 "-XX:MaxInlineLevel=6",

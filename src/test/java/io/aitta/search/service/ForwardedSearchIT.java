@@ -61,6 +61,25 @@ class ForwardedSearchIT {
     }
 
     @Test
+    void aDropWithDocumentsContinuesThroughAFailover() {
+        for (int part = 0; part < 10; part++) {
+            assertThat(redis.call(
+                            "EVAL", "for i = 1, 500 do redis.call('HSET', ARGV[1] .. i, 'n', i) end", "0", part + ":"))
+                    .isNull();
+        }
+        // With the delay, the eleven steps take at least two seconds.
+        aitta.links().delay(Duration.ofMillis(100));
+        redis.send("FT.DROPINDEX", "i", "DD");
+        Await.pass(Duration.ofMillis(700));
+        primary.kill();
+        aitta.links().delay(Duration.ZERO);
+
+        assertThat(redis.reply()).isEqualTo("OK");
+        assertThat(call("DBSIZE")).isEqualTo(0L);
+        assertThat(call("FT._LIST")).isEqualTo(List.of());
+    }
+
+    @Test
     void aCursorDoesNotSkipAPageThatIsLostBetweenNodes() {
         var first = (List<?>) call("FT.AGGREGATE i * SORTBY 1 @n WITHCURSOR COUNT 1");
         String id = first.get(1).toString();

@@ -4,7 +4,7 @@ import java.util.List;
 
 /** For tests that start a node's JVM without the launcher. {@code LauncherTest} checks that the launcher agrees. */
 public final class LauncherOptions {
-    /** The garbage collector's options, for a heap of more than 704 MiB. */
+    /** The garbage collector's options, for a heap of 1 GiB. */
     public static final List<String> COLLECTOR = List.of(
             "-XX:+UseG1GC",
             "-XX:MaxTenuringThreshold=1",
@@ -12,8 +12,8 @@ public final class LauncherOptions {
             "-XX:GCTimeRatio=4",
             "-XX:G1PeriodicGCInterval=300000",
             "-XX:MetaspaceSize=256m",
-            "-Xms704m",
-            "-XX:MaxNewSize=512m");
+            "-Xmn256m",
+            "-Xms384m");
 
     private LauncherOptions() {}
 }

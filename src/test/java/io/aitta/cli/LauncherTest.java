@@ -153,10 +153,11 @@ class LauncherTest {
             delimiter = '|',
             textBlock =
                     """
-                    AITTA_JAVA_OPTS   | -Xmx12g                    | UseG1GC=true MinHeapSize=738197504 MaxNewSize=536870912
-                    AITTA_JAVA_OPTS   | -Xmx256m                   | UseG1GC=true MinHeapSize=268435456
+                    AITTA_JAVA_OPTS   | -Xmx12g                    | UseG1GC=true MinHeapSize=805306368 MaxNewSize=536870912
+                    AITTA_JAVA_OPTS   | -Xmx256m                   | UseG1GC=true MaxNewSize=67108864
                     JDK_JAVA_OPTIONS  | -XX:MaxRAM=1g              | UseG1GC=true MaxHeapSize=536870912
                     AITTA_JAVA_OPTS   | -XX:ActiveProcessorCount=1 | UseG1GC=true
+                    AITTA_JAVA_OPTS   | -Xmx4g -Xms128m            | MinHeapSize=134217728
                     AITTA_JAVA_OPTS   | -Xmx4g -Xms1g              | MinHeapSize=1073741824
                     AITTA_JAVA_OPTS   | -Xmx4g -Xmn1g              | MaxNewSize=1073741824
                     AITTA_JAVA_OPTS   | -XX:+UseG1GC               | MaxTenuringThreshold=15

@@ -267,6 +267,9 @@ final class Engine {
                 .setTargetFileSizeMultiplier(CompactionSizing.FILE_GROWTH_PER_LEVEL)
                 .setMaxOpenFiles(FileDescriptorLimit.forStore(OPEN_FILES))
                 .setMaxFileOpeningThreads(1)
+                // Otherwise the last reader of compacted files or of a flushed memtable frees them, while its client
+                // waits.
+                .setAvoidUnnecessaryBlockingIO(true)
                 .setBytesPerSync(1 << 20)
                 .setMaxManifestFileSize(MANIFEST_BYTES)
                 .setMaxLogFileSize(INFO_LOG_BYTES);

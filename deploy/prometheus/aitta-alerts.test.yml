@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: The last successful backup is 1d 3h 0m 0s old
-              description: "Look at the output of the CronJob or of aitta-backup.service. docs/BACKUP.md explains its errors."
+              description: "Look at the output of the CronJob or of aitta-backup.service. docs/operating/backup.md explains its errors."
       - {eval_time: 31h, alertname: AittaBackupTooOld, exp_alerts: []}
 
   - name: a continuous backup that reports to one node, and stops after 10 minutes
@@ -32,7 +32,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: The continuous backup lacks the writes of the last 10m 10s
-              description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/BACKUP.md."
+              description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/operating/backup.md."
 
   - name: a cluster that is never backed up
     interval: 5m
@@ -49,7 +49,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: The cluster has never been backed up
-              description: "Schedule aitta backup create, as docs/BACKUP.md describes. If the data needs no backup, remove this rule."
+              description: "Schedule aitta backup create, as docs/operating/backup.md describes. If the data needs no backup, remove this rule."
 
   - name: binlogs of which a reader needs more and more
     interval: 5m

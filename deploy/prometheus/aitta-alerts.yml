@@ -1,4 +1,4 @@
-# Alerts for Aitta. Critical ones cannot wait. docs/METRICS.md says for each metric what to do.
+# Alerts for Aitta. Critical ones cannot wait. docs/reference/metrics.md says for each metric what to do.
 groups:
   - name: aitta
     rules:
@@ -121,7 +121,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
-          description: "The system kills it at the limit. Raise the limit, or lower -Xmx or aitta.store.block-cache: see 'Out of memory' in docs/TROUBLESHOOTING.md."
+          description: "The system kills it at the limit. Raise the limit, or lower -Xmx or aitta.store.block-cache: see 'Out of memory' in docs/operating/troubleshooting.md."
 
       - alert: AittaHeapFull
         expr: aitta_heap_live_bytes / aitta_heap_limit_bytes > 0.9
@@ -145,7 +145,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires within two days, or has expired"
-          description: "New connections fail from then on. See 'Certificate expired' in docs/TROUBLESHOOTING.md."
+          description: "New connections fail from then on. See 'Certificate expired' in docs/operating/troubleshooting.md."
 
       # For a daily backup. Change both times to fit your schedule.
       - alert: AittaBackupTooOld
@@ -154,7 +154,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last successful backup is {{ $value | humanizeDuration }} old"
-          description: "Look at the output of the CronJob or of aitta-backup.service. docs/BACKUP.md explains its errors."
+          description: "Look at the output of the CronJob or of aitta-backup.service. docs/operating/backup.md explains its errors."
 
       # The backup reports every 30 s to any one node. The metric is 0 if the backups are not continuous.
       - alert: AittaContinuousBackupLags
@@ -163,7 +163,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The continuous backup lacks the writes of the last {{ $value | humanizeDuration }}"
-          description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/BACKUP.md."
+          description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/operating/backup.md."
 
       - alert: AittaNoBackup
         expr: max(aitta_backup_last_success_timestamp_seconds) == 0
@@ -171,7 +171,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The cluster has never been backed up"
-          description: "Schedule aitta backup create, as docs/BACKUP.md describes. If the data needs no backup, remove this rule."
+          description: "Schedule aitta backup create, as docs/operating/backup.md describes. If the data needs no backup, remove this rule."
 
       - alert: AittaBinlogRetentionFull
         expr: aitta_binlog_needed_bytes > 0.8 * aitta_binlog_budget_bytes

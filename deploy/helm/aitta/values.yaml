@@ -1,4 +1,4 @@
-# docs/KUBERNETES.md explains the installation. The release name is part of every node's id: at most 36 of a-z, 0-9 and '-'.
+# docs/operating/kubernetes.md explains the installation. The release name is part of every node's id: at most 36 of a-z, 0-9 and '-'.
 
 # The number of nodes. Three survive the loss of one. Change it with Helm, not with `kubectl scale`: the chart derives the
 # seeds from it, and drains nodes before their pods are deleted.

@@ -12,6 +12,6 @@
  *
  * <p>{@link io.aitta.backup.BackupRepository} has the layout of the files, and says why concurrent runs are safe. The
  * layout is the same in a directory and in S3: only the {@link io.aitta.backup.BackupStorage} differs, which
- * {@code io.aitta.s3} implements for S3. docs/BACKUP.md describes usage and limits.
+ * {@code io.aitta.s3} implements for S3. docs/operating/backup.md describes usage and limits.
  */
 package io.aitta.backup;

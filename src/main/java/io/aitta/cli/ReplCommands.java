@@ -67,7 +67,7 @@ final class ReplCommands {
                 if (next == null && words.size() == 1 && RedisPrompt.isCommand(word)) {
                     command.getOut()
                             .println(Text.quote(word) + " is a Redis command, which the prompt runs as redis-cli does. "
-                                    + "docs/REDIS-COMMANDS.md has its arguments and limits.");
+                                    + "docs/reference/redis-commands.md has its arguments and limits.");
                     return ExitStatus.DONE;
                 } else if (next == null) {
                     throw CommandException.badInput(

@@ -60,7 +60,7 @@ final class Subcommands {
                             ReplCommands.CompletionCommand.class,
                             ReplCommands.HelpCommand.class)));
 
-    /** Aliases for users of the systems that docs/ORIGINS.md describes, which have these names for the commands. */
+    /** Aliases for users of the systems that docs/internals/origins.md describes, which have these names for the commands. */
     static final List<Alias> ALIASES = List.of(
             new Alias("move", ClusterCommands.MIGRATE, "migrate", List.of()),
             new Alias("leave", ClusterCommands.NODE_REMOVE, "node remove", List.of("--drain")));

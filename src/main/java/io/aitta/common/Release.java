@@ -38,7 +38,7 @@ public record Release(String name, int minVersion, int maxVersion) {
                 + (isTooOld
                         ? "Start the node with a newer release: there is no downgrade after an upgrade is finalized"
                         : adviceToFinalize(clusterVersion))
-                + " (see docs/UPGRADING.md)");
+                + " (see docs/operating/upgrading.md)");
     }
 
     /** A node cannot tell whether the upgrade is not finalized or the news has not arrived, so the advice covers both. */

@@ -31,7 +31,7 @@ public final class BindAddressValidator {
         throw new ConfigException("this node would listen on " + bind
                 + " (--bind, or else --host), which other machines can reach, and there is no "
                 + String.join(", no ", missing)
-                + ": set them (see docs/SECURITY.md), bind to 127.0.0.1, or use --insecure if nobody else can reach"
+                + ": set them (see docs/operating/security.md), bind to 127.0.0.1, or use --insecure if nobody else can reach"
                 + " this network");
     }
 

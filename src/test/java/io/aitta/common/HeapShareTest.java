@@ -23,7 +23,7 @@ class HeapShareTest {
 
     @Test
     void theDeploymentGuideHasEachShareWithItsSize() throws IOException {
-        String guide = Files.readString(Path.of("docs/DEPLOYMENT.md"));
+        String guide = Files.readString(Path.of("docs/operating/deployment.md"));
         for (var share : HeapShare.values()) {
             assertThat(guide).contains("| `" + share.label() + "` | " + (share.bytesOf(1 << 30) >> 20) + " MiB |");
         }

@@ -20,16 +20,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Scrape configuration, alert rules and dashboard: they parse, and use only metrics that docs/METRICS.md lists. */
+/** Scrape configuration, alert rules and dashboard: they parse, and use only metrics that docs/reference/metrics.md lists. */
 @Timeout(60)
 class WatchedMetricsTest {
-    private static final Path PAGE = Path.of("docs/METRICS.md");
+    private static final Path PAGE = Path.of("docs/reference/metrics.md");
     private static final Path PROMETHEUS = DeployFiles.DEPLOY.resolve("prometheus");
     private static final Path DASHBOARD = DeployFiles.DEPLOY.resolve("grafana/dashboards/aitta.json");
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `([a-z_0-9]+)` \\| (\\w+) \\|");
     private static final Pattern NAME = Pattern.compile("\\b(?:aitta|jvm|process|system)_[a-z0-9_]+\\b");
 
-    /** Returns the metric names in docs/METRICS.md, also with the suffixes that histograms and summaries add. */
+    /** Returns the metric names in docs/reference/metrics.md, also with the suffixes that histograms and summaries add. */
     private static Set<String> known() throws IOException {
         var names = new TreeSet<String>();
         var rows = ROW.matcher(Files.readString(PAGE));

@@ -14,10 +14,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The program in docs/CLIENTS.md runs in an empty project that has only the dependency from that page. */
+/** The program in docs/building/clients.md runs in an empty project that has only the dependency from that page. */
 @Timeout(360)
 class ClientArtifactIT {
-    private static final Path PAGE = Path.of("docs", "CLIENTS.md");
+    private static final Path PAGE = Path.of("docs/building/clients.md");
     private static final Path CLIENT_POM = Path.of("client", "pom.xml");
 
     @RegisterExtension

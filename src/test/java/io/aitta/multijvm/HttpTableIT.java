@@ -17,10 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Runs each curl command in the tables of docs/HTTP.md, in order, on a cluster of three nodes, and checks its output. */
+/** Runs each curl command in the tables of docs/reference/http.md, in order, on a cluster of three nodes, and checks its output. */
 @Timeout(360)
 class HttpTableIT {
-    private static final Path DOCS = Path.of("docs", "HTTP.md");
+    private static final Path DOCS = Path.of("docs/reference/http.md");
     private static final Pattern TABLE =
             Pattern.compile("<!-- (\\w+): begin -->(.*?)<!-- \\1: end -->", Pattern.DOTALL);
     private static final Pattern CODE = Pattern.compile("`([^`]*)`");

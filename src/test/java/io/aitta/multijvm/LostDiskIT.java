@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Nodes lose their disks, and the cluster recovers as docs/RECOVERY.md describes. */
+/** Nodes lose their disks, and the cluster recovers as docs/operating/recovery.md describes. */
 @Timeout(600)
 class LostDiskIT {
     private static final Duration LIMIT = Duration.ofSeconds(120);

@@ -78,7 +78,7 @@ class MetricsIT {
     }
 
     private static Set<String> page() throws java.io.IOException {
-        return ROW.matcher(Files.readString(Path.of("docs/METRICS.md")))
+        return ROW.matcher(Files.readString(Path.of("docs/reference/metrics.md")))
                 .results()
                 .map(row -> row.group(1))
                 .collect(Collectors.toCollection(TreeSet::new));

@@ -20,10 +20,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs each command in the operations table of docs/CLI.md, in order, against three nodes, and checks its output. */
+/** Runs each command in the operations table of docs/reference/cli.md, in order, against three nodes, and checks its output. */
 @Timeout(480)
 class OperationsTableIT {
-    private static final Path PAGE = Path.of("docs", "CLI.md");
+    private static final Path PAGE = Path.of("docs/reference/cli.md");
     private static final String BEGIN = "<!-- operations: begin -->";
     private static final String END = "<!-- operations: end -->";
     private static final Pattern CODE = Pattern.compile("`([^`]*)`");

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The procedures of docs/SECOND-SITE.md, with two nodes in each of two regions. */
+/** The procedures of docs/operating/second-site.md, with two nodes in each of two regions. */
 @Timeout(600)
 class RegionsIT {
     private static final Duration LIMIT = Duration.ofSeconds(120);

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Upgrades a cluster to a {@link NextRelease} as docs/UPGRADING.md says, while clients use it. */
+/** Upgrades a cluster to a {@link NextRelease} as docs/operating/upgrading.md says, while clients use it. */
 @Timeout(900)
 @Tag("timing")
 @Tag("forked")

@@ -52,7 +52,7 @@ import redis.clients.jedis.JedisPubSub;
 import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
-/** A real cluster with TLS on all its ports and with tokens, set up as docs/SECURITY.md describes. */
+/** A real cluster with TLS on all its ports and with tokens, set up as docs/operating/security.md describes. */
 @Timeout(360)
 class SecuredIT {
     private static final String HOST = "127.0.0.1";

@@ -59,7 +59,7 @@ class TestKitArtifactIT {
         try (var project = new EmptyProject(dir, snippet(README, "xml") + junit)) {
             install(project.repository);
             project.write("src/test/java/GreetingTest.java", snippet(README, "java"));
-            project.write("src/test/java/CrashTest.java", snippet(Path.of("docs", "TESTING.md"), "java"));
+            project.write("src/test/java/CrashTest.java", snippet(Path.of("docs/building/testing.md"), "java"));
             project.write("src/test/java/IsolationTest.java", ISOLATION_TEST);
             project.write("src/main/resources/application.conf", "pekko.actor.provider = local\n");
 

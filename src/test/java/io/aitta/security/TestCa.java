@@ -63,7 +63,7 @@ public final class TestCa {
         this.keys = keys;
     }
 
-    /** Runs the script that docs/SECURITY.md recommends. It takes seconds, because each of its steps starts a JVM. */
+    /** Runs the script that docs/operating/security.md recommends. It takes seconds, because each of its steps starts a JVM. */
     public static TestCa byScript(Path dir, String... nodes) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of("bash", "deploy/make-test-ca", dir.toString()));
         command.addAll(List.of(nodes));

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests which certificates nodes accept. The certificates come from {@code deploy/make-test-ca}, as in docs/SECURITY.md. */
+/** Tests which certificates nodes accept. The certificates come from {@code deploy/make-test-ca}, as in docs/operating/security.md. */
 class TlsTest {
     @TempDir
     private static Path dir;

@@ -76,7 +76,7 @@ final class Trouble {
      * Restores some disks to an earlier state, perhaps also the primary's. One voter that has every committed entry
      * keeps running, and no other fault happens until all restored replicas have heard of what they lack. If no running
      * replica had the lost entries, nobody could notice the loss. Nor may a deposed primary still hold its role: a
-     * replica that has forgotten the later term would follow it. docs/CONSISTENCY.md lists both exceptions.
+     * replica that has forgotten the later term would follow it. docs/concepts/consistency.md lists both exceptions.
      */
     private void putBack() {
         var members = new ArrayList<>(world.lastCommitted().all().stream()

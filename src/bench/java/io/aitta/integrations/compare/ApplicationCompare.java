@@ -206,10 +206,10 @@ final class ApplicationCompare implements Callable<Integer> {
         if (updatesDocs && measurements.size() < ApplicationReport.SYSTEMS.size()) {
             System.err.println("docs/ was not updated, because a system has no result; measure it again with --only");
         } else if (updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/PERFORMANCE.md");
+            Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("applications", report.markdown(), Files.readString(page)));
             Files.writeString(chart, extended);
-            System.err.println("updated docs/PERFORMANCE.md and its chart; check the figures that README.md quotes");
+            System.err.println("updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
         }
         return report;
     }

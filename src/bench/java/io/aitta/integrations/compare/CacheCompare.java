@@ -85,7 +85,7 @@ final class CacheCompare implements Callable<Integer> {
                     "%,d keys of 100 bytes with three replicas, %d clients for each node, no pipelines, and `%s`. The mixed load"
                             + " is 80 %% `GET`, 10 %% `MGET` of %d keys, and 10 %% `SET`.",
                     keys, clientsPerNode, ScalingCompare.JAVA_OPTIONS, KEYS_OF_MGET);
-            options.publish("cache", "PERFORMANCE.md", conditions, results, isComplete);
+            options.publish("cache", "reference/performance.md", conditions, results, isComplete);
         }
         return 0;
     }

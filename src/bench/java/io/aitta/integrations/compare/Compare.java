@@ -192,11 +192,11 @@ public final class Compare implements Callable<Integer> {
         Files.writeString(output.resolve("benchmark.svg"), chart);
         System.err.println("\nwrote benchmark.md and benchmark.svg to " + output);
         if (updatesDocs) {
-            Path page = HOME.resolve("docs/PERFORMANCE.md");
+            Path page = HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, report.insertedInto(Files.readString(page)));
             Path published = HOME.resolve(CHART);
             Files.writeString(published, Chart.withPartsOf(chart, Files.readString(published)));
-            System.err.println("updated docs/PERFORMANCE.md and its chart; check the figures that README.md quotes");
+            System.err.println("updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
         }
     }
 

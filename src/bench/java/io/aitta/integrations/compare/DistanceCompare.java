@@ -68,7 +68,7 @@ final class DistanceCompare implements Callable<Integer> {
             measureEtcd(wan);
             isComplete = true;
         } finally {
-            options.publish("distance", "TUNING.md", "Three voters with " + link + ".", table, isComplete);
+            options.publish("distance", "reference/tuning.md", "Three voters with " + link + ".", table, isComplete);
         }
         return 0;
     }

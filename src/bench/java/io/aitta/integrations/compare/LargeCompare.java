@@ -167,10 +167,10 @@ final class LargeCompare implements Callable<Integer> {
         if (options.updatesDocs && measurements.size() < SYSTEMS.size()) {
             System.err.println("docs/ was not updated, because a system has no result; run this again with --resume");
         } else if (options.updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/PERFORMANCE.md");
+            Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("large", report.markdown(), Files.readString(page)));
             Files.writeString(chart, extended);
-            System.err.println("updated docs/PERFORMANCE.md and its chart; check the figures that README.md quotes");
+            System.err.println("updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
         }
         return report;
     }

@@ -111,7 +111,7 @@ final class RegionsTrial implements Callable<Integer> {
             isComplete = true;
         } finally {
             String conditions = "Three nodes and two, with " + link + ". Latencies are p50, p99 in ms.";
-            options.publish("regions", "TUNING.md", conditions, results, isComplete);
+            options.publish("regions", "reference/tuning.md", conditions, results, isComplete);
         }
         return 0;
     }

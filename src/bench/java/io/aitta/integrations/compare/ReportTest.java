@@ -85,7 +85,7 @@ class ReportTest {
 
     @Test
     void onlyTheMarkedPartOfThePageIsReplaced() throws Exception {
-        String page = Files.readString(Path.of("docs/PERFORMANCE.md"));
+        String page = Files.readString(Path.of("docs/reference/performance.md"));
         String updated = REPORT.insertedInto(page);
         assertThat(updated)
                 .startsWith(page.substring(0, page.indexOf(Report.BEGIN)))
@@ -134,13 +134,13 @@ class ReportTest {
 
     @Test
     void theDocsHaveAPlaceForTheResultsOfEachSubcommand() throws Exception {
-        assertThat(Report.inserted("large", "| new |", Files.readString(Path.of("docs/PERFORMANCE.md"))))
+        assertThat(Report.inserted("large", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
                 .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("applications", "| new |", Files.readString(Path.of("docs/PERFORMANCE.md"))))
+        assertThat(Report.inserted("applications", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
                 .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/DEPLOYMENT.md"))))
+        assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/operating/deployment.md"))))
                 .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("restarts", "| new |", Files.readString(Path.of("docs/ORCHESTRATION.md"))))
+        assertThat(Report.inserted("restarts", "| new |", Files.readString(Path.of("docs/operating/cluster.md"))))
                 .containsOnlyOnce("| new |");
     }
 

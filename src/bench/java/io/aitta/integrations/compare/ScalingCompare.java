@@ -89,7 +89,7 @@ final class ScalingCompare implements Callable<Integer> {
                     "%,d keys of 1,000 bytes with three replicas, and `%s`. %d %% of the requests are transfers, all of"
                             + " which cross partitions if there are several. The others read or write one key, half each.",
                     keys, JAVA_OPTIONS, percentTransfers);
-            options.publish("scaling", "PERFORMANCE.md", conditions, table, isComplete);
+            options.publish("scaling", "reference/performance.md", conditions, table, isComplete);
         }
         return 0;
     }

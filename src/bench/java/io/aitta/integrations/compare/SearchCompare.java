@@ -200,9 +200,9 @@ final class SearchCompare implements Callable<Integer> {
         if (updatesDocs && saved.size() < SYSTEMS.size()) {
             System.err.println("docs/ was not updated, because a system has no result; measure it again with --only");
         } else if (updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/PERFORMANCE.md");
+            Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("search", markdown, Files.readString(page)));
-            System.err.println("updated docs/PERFORMANCE.md");
+            System.err.println("updated docs/reference/performance.md");
         }
     }
 

@@ -64,7 +64,7 @@ final class TransactionsCompare implements Callable<Integer> {
                             + " reads both accounts, writes them if neither has changed, and otherwise tries again.",
                     Accounts.COUNT, JAVA_OPTIONS);
             notes.forEach(note -> table.append("\n- ").append(note));
-            options.publish("transactions", "PERFORMANCE.md", conditions, table.append('\n'), isComplete);
+            options.publish("transactions", "reference/performance.md", conditions, table.append('\n'), isComplete);
         }
         return 0;
     }

@@ -240,7 +240,7 @@ final class CheckRules {
                 CHECK_VERDICT_CRITICAL,
                 CHECK_KIND_MINORITY,
                 view.warning() + ". If they are down, start them. Only if they are lost for good, see 'aitta partition"
-                        + " recover --help' and docs/RECOVERY.md"
+                        + " recover --help' and docs/operating/recovery.md"
                         + (new Regions(cluster.topology()).voterZones().isEmpty()
                                 ? ""
                                 : "; for a whole region, 'aitta region failover --help'"));
@@ -382,7 +382,7 @@ final class CheckRules {
                     CHECK_KIND_NODE,
                     vitals.getNode(),
                     "is fenced: it has restarted, and cannot rule out a failover. Its /ready names the nodes that it"
-                            + " waits for; see docs/SECOND-SITE.md");
+                            + " waits for; see docs/operating/second-site.md");
         }
     }
 
@@ -602,7 +602,7 @@ final class CheckRules {
                     isCoordinator(partition)
                             ? "has lost all its replicas. It holds no keys, so it can be replaced: aitta partition recover "
                                     + partition.getTable() + " coordinator --unsafe"
-                            : "has lost all its replicas. Drop the table, and restore it from a backup (docs/RECOVERY.md)");
+                            : "has lost all its replicas. Drop the table, and restore it from a backup (docs/operating/recovery.md)");
         } else if (isCoordinator(partition)) {
             about(
                     CHECK_VERDICT_CRITICAL,

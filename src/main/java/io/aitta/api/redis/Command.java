@@ -7,7 +7,7 @@ import java.util.List;
 
 /**
  * A Redis command. {@code CommandTable} lists them all. Command dispatch, permissions, the reply to COMMAND and the
- * test of docs/REDIS-COMMANDS.md use these properties.
+ * test of docs/reference/redis-commands.md use these properties.
  *
  * @param name in lower case
  * @param arity the number of arguments, including the command's name; -N: at least N

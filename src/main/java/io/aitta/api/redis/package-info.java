@@ -1,5 +1,5 @@
 /**
- * The Redis port, which serves the same tables with the Redis protocol. docs/REDIS-COMMANDS.md lists the commands.
+ * The Redis port, which serves the same tables with the Redis protocol. docs/reference/redis-commands.md lists the commands.
  *
  * <p>Start reading at {@link io.aitta.api.redis.server.RedisServer}, then
  * {@link io.aitta.api.redis.commands.CommandTable}.

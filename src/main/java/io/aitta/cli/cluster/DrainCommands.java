@@ -87,7 +87,7 @@ final class DrainCommands {
                 "Its primaries are transferred at once. Its replicas move to other nodes in the background, "
                         + "without an effect on clients. It gets no new replicas until 'aitta node undrain'. The "
                         + "command is rejected if the other nodes cannot take all replicas.",
-                "A restart needs no drain: see docs/ORCHESTRATION.md."
+                "A restart needs no drain: see docs/operating/cluster.md."
             },
             footer = {
                 "  aitta node drain n2",

@@ -154,7 +154,7 @@ final class RegionCommand extends CommandGroup {
                 "This sets the cluster and all its tables, and replaces what was set for single tables. With --table, it "
                         + "sets only that table. --table _meta sets only the cluster: the topology, the orchestrator, and "
                         + "the tables that are created later. To move the orchestrator, nodes outside the zones may restart "
-                        + "by themselves, one at a time. See docs/SECOND-SITE.md."
+                        + "by themselves, one at a time. See docs/operating/second-site.md."
             },
             footer = {
                 "  aitta region place --voters east --learners west=1 --wait",

@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
                     + "keeps, and asks for a confirmation. All nodes that can be reached then restart by themselves, as a new "
                     + "cluster. The command returns when every partition has a primary. The lost nodes can come back only "
                     + "with empty data directories. It is rejected with RECOVERY_NOT_NEEDED if all nodes respond, or if "
-                    + "those that do can write to all their partitions. Here the default of --timeout is 30s. See docs/SECOND-SITE.md."
+                    + "those that do can write to all their partitions. Here the default of --timeout is 30s. See docs/operating/second-site.md."
         },
         footer = {
             "  aitta --endpoints 10.2.0.1:7400 region failover west --dry-run",

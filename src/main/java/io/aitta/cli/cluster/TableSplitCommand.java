@@ -44,7 +44,7 @@ final class TableSplitCommand extends AdminCliCommand.ForTable {
             - READONLY and follower reads may see half of a transaction across partitions.
             - A blocking pop on several partitions is served shortly after the push, so
               another command may take the element first.
-            Keys with one hash tag are not affected. See docs/REDIS-DIFFERENCES.md.""";
+            Keys with one hash tag are not affected. See docs/reference/redis-differences.md.""";
 
     private static final int BAR_WIDTH = 24;
 

@@ -68,7 +68,7 @@ import picocli.CommandLine.Option;
                     + "end, it creates the table's search indexes there.",
             "--follow then applies every later change, and shows the lag until Ctrl-C. To switch over, stop it and "
                     + "the writers, run the command with --finish, and start the writers on Redis. --finish "
-                    + "compares all keys, and fails if any differ. See docs/MOVING-DATA.md."
+                    + "compares all keys, and fails if any differ. See docs/operating/migration.md."
         },
         footerHeading = "JSON: {\"rows\",\"bytes\",\"complete\"}; with - only the rows are printed; with --verify "
                 + "{\"keys\",\"different\",\"changing\"}",

@@ -64,7 +64,7 @@ import picocli.CommandLine.Option;
             "--follow misses none. It attaches as a replica, loads a snapshot into empty tables, applies every "
                     + "later change, and shows the lag until Ctrl-C. To switch over, stop it and the writers, run "
                     + "the command with --finish, and start the writers on Aitta. Both need the role admin for the "
-                    + "tables, and their default --timeout is 30s. See docs/MOVING-DATA.md.",
+                    + "tables, and their default --timeout is 30s. See docs/operating/migration.md.",
             "If the URL names any node of a Redis Cluster, --follow takes all its primaries, into a table that may be "
                     + "sharded. It follows failovers and reshardings there."
         },

@@ -149,7 +149,7 @@ public final class ServeCommand implements Callable<Integer> {
             description =
                     "After most disks are lost for good: make a new cluster from this node's data. Writes that only"
                             + " the others had are lost. It acts once, and only if no other node runs with its data. With NODE, all"
-                            + " other nodes ignore it. See docs/RECOVERY.md.")
+                            + " other nodes ignore it. See docs/operating/recovery.md.")
     private @Nullable String forceNewCluster;
 
     @Option(

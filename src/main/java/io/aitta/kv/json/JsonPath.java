@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A path in the language of Redis 8.0 to 8.8, which differs from RFC 9535. A path that begins with {@code $} selects
  * any number of values. Any other path is a <em>legacy path</em>: it selects in the same way, but commands reply with
- * one value instead of an array. docs/JSON.md has the syntax. Immutable.
+ * one value instead of an array. docs/building/json.md has the syntax. Immutable.
  */
 public final class JsonPath {
     /** The legacy path of the whole document, which is the default of the commands. */

@@ -45,7 +45,7 @@ public final class AffectedTurns {
                 + (first.equals(Turns.NONE)
                         ? "any turn"
                         : "turn " + first.getTerm() + "." + first.getCounter() + " and of later turns")
-                + " before the recovery. Check their keys (see docs/RECOVERY.md), or restore a backup from before the"
+                + " before the recovery. Check their keys (see docs/operating/recovery.md), or restore a backup from before the"
                 + " recovery: aitta restore LOCATION --table " + table + " --overwrite";
     }
 }

@@ -195,7 +195,7 @@ public final class IncomingCalls {
                                         + call.describe()
                                         + " expects it at the same address, so clients may be using two clusters. If the node has"
                                         + " lost its disk, restart it with an empty data directory, and with nodes of the other"
-                                        + " cluster as --seeds. If the other cluster is obsolete, stop its nodes. See docs/RECOVERY.md");
+                                        + " cluster as --seeds. If the other cluster is obsolete, stop its nodes. See docs/operating/recovery.md");
     }
 
     /** The {@link #conflict} of a node that is alone. A stray node must not make a whole larger cluster unready. */

@@ -107,7 +107,7 @@ public final class RejoinRules {
                             + (lastCopies.stream()
                                             .allMatch(
                                                     partition -> partition.id().isCoordinator())
-                                    ? "replace the coordinator, which holds no keys (docs/RECOVERY.md)"
+                                    ? "replace the coordinator, which holds no keys (docs/operating/recovery.md)"
                                     : "drop the table, and restore it from a backup")));
         } else if (!held.isEmpty() && !blocked.isEmpty()) {
             return Optional.of(waits(
@@ -131,7 +131,7 @@ public final class RejoinRules {
         return waits(
                 id,
                 "_meta has no majority without its former one. Start the nodes that still have their data. If most"
-                        + " disks are lost, restart one surviving node with --force-new-cluster (docs/RECOVERY.md)");
+                        + " disks are lost, restart one surviving node with --force-new-cluster (docs/operating/recovery.md)");
     }
 
     /**

@@ -689,7 +689,7 @@ class CheckServiceTest {
                 CheckVerdict.CHECK_VERDICT_CRITICAL,
                 CheckKind.CHECK_KIND_NODE,
                 "node n003 is fenced: it has restarted, and cannot rule out a failover. Its /ready names the nodes that it"
-                        + " waits for; see docs/SECOND-SITE.md");
+                        + " waits for; see docs/operating/second-site.md");
     }
 
     @Test

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests the replies to commands. In each conversation, lines with {@code >} are sent, and the line after each is the
- * expected reply. Redis gives the same replies, unless docs/REDIS-COMMANDS.md says otherwise.
+ * expected reply. Redis gives the same replies, unless docs/reference/redis-commands.md says otherwise.
  */
 class CommandsTest {
     private static OpenRedisServer open;

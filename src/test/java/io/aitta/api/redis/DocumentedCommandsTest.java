@@ -15,7 +15,7 @@ class DocumentedCommandsTest {
 
     @Test
     void theTableOfCommandsHasEveryCommandInOrder() throws IOException {
-        var text = Files.readString(Path.of("docs/REDIS-COMMANDS.md"));
+        var text = Files.readString(Path.of("docs/reference/redis-commands.md"));
         var table = text.substring(text.indexOf("<!-- commands: begin -->"), text.indexOf("<!-- commands: end -->"));
         var documented = table.lines()
                 .map(ROW::matcher)

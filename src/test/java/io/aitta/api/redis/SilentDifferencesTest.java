@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Patterns that are correct on Redis, and got wrong results without an error in 0.1.0: docs/REDIS-DIFFERENCES.md. */
+/** Patterns that are correct on Redis, and got wrong results without an error in 0.1.0: docs/reference/redis-differences.md. */
 class SilentDifferencesTest extends RedisNodeFixture {
     /** The deleted keys still count in the store's estimate. */
     @Test

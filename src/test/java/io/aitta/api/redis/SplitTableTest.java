@@ -83,7 +83,7 @@ class SplitTableTest extends RedisNodeFixture {
         return found;
     }
 
-    /** The pattern that docs/REDIS-COMMANDS.md gives instead of RENAME. */
+    /** The pattern that docs/reference/redis-commands.md gives instead of RENAME. */
     @Test
     void aPointerKeyReplacesACollectionAtomically() {
         var redis = connectToSplitTable();

@@ -42,7 +42,7 @@ class RedisExportTest extends SingleNodeFixture {
     void start() throws IOException {
         server = RealRedis.Current.VALKEY.start(directory, "--enable-debug-command", "yes");
         valkey = server.client();
-        // The permissions that docs/MOVING-DATA.md lists.
+        // The permissions that docs/operating/migration.md lists.
         valkey.call("ACL SETUSER exporter on >secret ~* +@read +@write +eval +info +time +select".split(" "));
     }
 

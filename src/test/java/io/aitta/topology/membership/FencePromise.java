@@ -16,7 +16,7 @@ import java.util.Set;
 
 /**
  * Checks the second promise of {@link Regions} with the knowledge of the whole world: a node that has restarted after it was
- * replaced acknowledges no write. The exceptions are those of docs/SECOND-SITE.md.
+ * replaced acknowledges no write. The exceptions are those of docs/operating/second-site.md.
  */
 final class FencePromise {
     /** A node has durably moved from this cluster to a new one. */

@@ -27,7 +27,7 @@ import java.util.function.BooleanSupplier;
  * ({@link FencePromise}), and the first whenever all regions but one are lost.
  *
  * <ol>
- *   <li>The cluster gets random zones, and is placed as docs/SECOND-SITE.md says.
+ *   <li>The cluster gets random zones, and is placed as docs/operating/second-site.md says.
  *   <li>Random restarts, network partitions and moves between the regions, each of which the next may interrupt. With an
  *       odd seed also wiped disks, forced recoveries of partitions and of the cluster, overrides, and other failovers.
  *   <li>All regions but one are lost, and one command must make everything writable there.
@@ -273,7 +273,7 @@ final class RegionScenario {
         world.runFor(15 * SECOND);
     }
 
-    /** Follows "Bringing the former region back" in docs/SECOND-SITE.md. */
+    /** Follows "Bringing the former region back" in docs/operating/second-site.md. */
     private void bringBack(List<Machine> survivors) {
         world.cut(List.of());
         Machine survivor = survivors.stream()

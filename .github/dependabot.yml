@@ -1,4 +1,4 @@
-# Before you merge an update of RocksDB, H2 or Pekko, read "Compatibility between releases" in CONTRIBUTING.md.
+# Before you merge an update of RocksDB, H2 or Pekko, read "Compatibility between releases" in docs/internals/extending.md.
 version: 2
 updates:
   - package-ecosystem: maven

@@ -6,7 +6,8 @@ import java.util.Arrays;
  * The features that each cluster version enables. Anything that an older release could not read or execute is a
  * feature: a command, a field of a request, a message between nodes, a format on disk. A node uses a feature only if
  * that feature {@linkplain #isEnabledAt is enabled}, and the cluster version is raised only when every node supports
- * it. Until then, old and new releases run together and can replace each other. CONTRIBUTING.md has the recipe.
+ * it. Until then, old and new releases run together and can replace each other.
+ * docs/internals/extending.md has the recipe.
  */
 public enum Feature {
     /** Everything in release 0.3.0, which is always enabled. */

@@ -1,6 +1,7 @@
 /**
  * A table's coordinator, which runs the requests with keys in several partitions. Start at
- * {@link io.aitta.coordinator.Coordinator}; ARCHITECTURE.md describes the protocol. The partition's side is
+ * {@link io.aitta.coordinator.Coordinator}; docs/internals/transaction-protocol.md describes the protocol.
+ * The partition's side is
  * {@code PartitionLocks}, in {@code kv}.
  *
  * <ul>

@@ -486,6 +486,9 @@ class LayersTest {
         }
         var known = new HashSet<String>();
         var maps = new ArrayList<>(List.of(Path.of("ARCHITECTURE.md")));
+        for (String page : List.of("decisions", "threads", "transaction-protocol", "subsystems")) {
+            maps.add(Path.of("docs", "internals", page + ".md"));
+        }
         for (Path source : sources) {
             if (source.endsWith("package-info.java")) {
                 maps.add(source);

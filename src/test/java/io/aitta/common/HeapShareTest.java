@@ -22,10 +22,10 @@ class HeapShareTest {
     }
 
     @Test
-    void theDeploymentGuideHasEachShareWithItsSize() throws IOException {
-        String guide = Files.readString(Path.of("docs/operating/deployment.md"));
+    void theReferenceHasEachShareWithItsSize() throws IOException {
+        String page = Files.readString(Path.of("docs/reference/resource-limits.md"));
         for (var share : HeapShare.values()) {
-            assertThat(guide).contains("| `" + share.label() + "` | " + (share.bytesOf(1 << 30) >> 20) + " MiB |");
+            assertThat(page).contains("| `" + share.label() + "` | " + (share.bytesOf(1 << 30) >> 20) + " MiB |");
         }
     }
 }

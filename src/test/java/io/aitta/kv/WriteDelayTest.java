@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 class WriteDelayTest {
     @Test
-    void theArchitectureListsEveryDelayWithItsResumer() throws IOException {
+    void theDocumentationListsEveryDelayWithItsResumer() throws IOException {
         assertThat(tableWithFirstColumn("delay").map(cells -> cells.get(0) + " " + cells.get(cells.size() - 1)))
                 .containsExactlyElementsOf(Stream.of(WriteDelay.values())
                         .map(delay -> delay + " " + delay.resumer())
@@ -23,7 +23,7 @@ class WriteDelayTest {
     }
 
     @Test
-    void theArchitectureExplainsEveryResumer() throws IOException {
+    void theDocumentationExplainsEveryResumer() throws IOException {
         assertThat(tableWithFirstColumn("resumer").map(cells -> cells.get(0)))
                 .containsExactlyElementsOf(
                         Stream.of(WriteDelay.Resumer.values()).map(Enum::name).toList());
@@ -43,9 +43,9 @@ class WriteDelayTest {
                 .containsExactly(deferred, misrouted);
     }
 
-    /** The cells of each row of a table in ARCHITECTURE.md, without backticks. */
+    /** The cells of each row of a table in docs/internals/threads.md, without backticks. */
     private static Stream<List<String>> tableWithFirstColumn(String heading) throws IOException {
-        return Files.readAllLines(Path.of("ARCHITECTURE.md")).stream()
+        return Files.readAllLines(Path.of("docs/internals/threads.md")).stream()
                 .dropWhile(line -> !line.startsWith("| " + heading + " |"))
                 .skip(2)
                 .takeWhile(line -> line.startsWith("|"))

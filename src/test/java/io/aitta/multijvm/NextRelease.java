@@ -12,7 +12,8 @@ import java.util.List;
 import javax.tools.ToolProvider;
 
 /**
- * A second build, made from the sources of this one by the recipe in CONTRIBUTING.md. It supports one more cluster version,
+ * A second build, made from the sources of this one by the recipe in docs/internals/extending.md.
+ * It supports one more cluster version,
  * whose feature has a Redis command, a case of a gRPC write and a case of an admin command.
  */
 final class NextRelease {

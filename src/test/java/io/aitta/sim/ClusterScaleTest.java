@@ -21,7 +21,7 @@ import org.junit.jupiter.api.TestMethodOrder;
  * Checks that the cost of running a cluster grows no faster than the cluster. The real reconciler, planner, topology rules,
  * health monitors and Raft cores run in virtual time, with the default settings and empty partitions. One cluster goes
  * through all tests in order, and their costs are printed. The loss of a zone needs at least nine nodes.
- * "Cluster size" in docs/reference/tuning.md has the results of this command:
+ * "Cluster size" in docs/reference/tuning.md is based on this command:
  *
  * <pre>
  * mvn test -Pslow -Dtest=ClusterScaleTest -Daitta.scale.nodes=100 -Daitta.scale.tables=40 -Daitta.scale.partitions=250

@@ -136,9 +136,10 @@ class ReportTest {
     void theDocsHaveAPlaceForTheResultsOfEachSubcommand() throws Exception {
         assertThat(Report.inserted("large", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
                 .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("applications", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
+        assertThat(Report.inserted(
+                        "applications", "| new |", Files.readString(Path.of("docs/reference/performance.md"))))
                 .containsOnlyOnce("| new |");
-        assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/operating/deployment.md"))))
+        assertThat(Report.inserted("recovery", "| new |", Files.readString(Path.of("docs/operating/sizing.md"))))
                 .containsOnlyOnce("| new |");
         assertThat(Report.inserted("restarts", "| new |", Files.readString(Path.of("docs/operating/cluster.md"))))
                 .containsOnlyOnce("| new |");

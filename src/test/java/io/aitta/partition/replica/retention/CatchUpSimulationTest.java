@@ -63,7 +63,7 @@ class CatchUpSimulationTest {
         new CatchUpWorld(seed, planted).randomize().run(WORLD_SECONDS);
     }
 
-    /** The table in docs/operating/deployment.md. */
+    /** The table in docs/operating/sizing.md. */
     @Test
     void aTerabyteAtTheLowestBandwidthAndTenMegabytesOfWritesASecond() {
         var ample = terabyte(450 * GB, 13);

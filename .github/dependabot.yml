@@ -54,7 +54,7 @@ updates:
       - dependency-name: aitta
 
   - package-ecosystem: npm
-    directories: [/examples/bullmq, /examples/javascript]
+    directories: [/examples/bullmq, /examples/javascript, /src/site]
     schedule:
       interval: monthly
     groups:

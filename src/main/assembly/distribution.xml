@@ -49,7 +49,7 @@
     <fileSet>
       <directory>deploy</directory>
       <!-- These need the source tree. -->
-      <excludes><exclude>compare</exclude><exclude>kubernetes-trial</exclude><exclude>release</exclude><exclude>serial-cost</exclude><exclude>soak</exclude><exclude>upgrade-trial</exclude></excludes>
+      <excludes><exclude>compare</exclude><exclude>kubernetes-trial</exclude><exclude>release</exclude><exclude>serial-cost</exclude><exclude>site</exclude><exclude>soak</exclude><exclude>upgrade-trial</exclude></excludes>
     </fileSet>
     <fileSet>
       <directory>.</directory>

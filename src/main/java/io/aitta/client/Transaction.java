@@ -42,7 +42,7 @@ public final class Transaction {
         return request.toBuilder();
     }
 
-    /** Returns one of the transaction's keys, for routing. Any key will do, because all are in the same partition. */
+    /** Returns one of the transaction's keys, for routing. Any key will do, because every node forwards requests. */
     ByteString anyKey() {
         return anyKey;
     }

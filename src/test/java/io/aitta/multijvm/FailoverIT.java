@@ -25,7 +25,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("timing")
 @Tag("forked")
 class FailoverIT {
-    /** The limit that README.md and docs/concepts/consistency.md state. The gaps in their table are this test's output. */
+    /** The limit that README.md and docs/concepts/consistency.md state. */
     private static final Duration LIMIT = Duration.ofSeconds(5);
 
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(60);

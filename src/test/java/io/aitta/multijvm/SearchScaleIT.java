@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Many small indexes, and one large index, on a node with a heap of 1 GiB. It prints the times that docs/building/search.md has. */
+/** Many small indexes, and one large index, on a node with a heap of 1 GiB. It prints how long each step takes. */
 @Tag("nightly")
 @Timeout(3 * 3600)
 @Tag("forked")

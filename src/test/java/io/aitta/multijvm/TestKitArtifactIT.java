@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The documented examples of the test kit pass in an empty project that has only JUnit and the README's dependency. */
+/** The documented examples of the test kit pass in an empty project that has only JUnit and the page's dependency. */
 @Tag("packaging")
 @Timeout(360)
 class TestKitArtifactIT {
-    private static final Path README = Path.of("README.md");
+    private static final Path PAGE = Path.of("docs/building/testing.md");
     private static final String JUNIT =
             "<dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId>"
                     + "<version>%s</version><scope>test</scope></dependency>";
@@ -56,10 +56,10 @@ class TestKitArtifactIT {
     @Test
     void theDocumentedTestsPassInAnEmptyProject() throws IOException {
         String junit = JUNIT.formatted(found("<junit.version>([^<]+)<", AITTA_POM));
-        try (var project = new EmptyProject(dir, snippet(README, "xml") + junit)) {
+        try (var project = new EmptyProject(dir, snippet(PAGE, "xml") + junit)) {
             install(project.repository);
-            project.write("src/test/java/GreetingTest.java", snippet(README, "java"));
-            project.write("src/test/java/CrashTest.java", snippet(Path.of("docs/building/testing.md"), "java"));
+            project.write("src/test/java/GreetingTest.java", snippet(PAGE, "java"));
+            project.write("src/test/java/CrashTest.java", found("```java\\R([^`]*class CrashTest[^`]*)```", PAGE));
             project.write("src/test/java/IsolationTest.java", ISOLATION_TEST);
             project.write("src/main/resources/application.conf", "pekko.actor.provider = local\n");
 

@@ -209,7 +209,8 @@ final class ApplicationCompare implements Callable<Integer> {
             Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("applications", report.markdown(), Files.readString(page)));
             Files.writeString(chart, extended);
-            System.err.println("updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
+            System.err.println(
+                    "updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
         }
         return report;
     }

@@ -196,7 +196,8 @@ public final class Compare implements Callable<Integer> {
             Files.writeString(page, report.insertedInto(Files.readString(page)));
             Path published = HOME.resolve(CHART);
             Files.writeString(published, Chart.withPartsOf(chart, Files.readString(published)));
-            System.err.println("updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
+            System.err.println(
+                    "updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
         }
     }
 

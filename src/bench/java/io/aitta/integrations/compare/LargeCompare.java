@@ -170,7 +170,8 @@ final class LargeCompare implements Callable<Integer> {
             Path page = Compare.HOME.resolve("docs/reference/performance.md");
             Files.writeString(page, Report.inserted("large", report.markdown(), Files.readString(page)));
             Files.writeString(chart, extended);
-            System.err.println("updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
+            System.err.println(
+                    "updated docs/reference/performance.md and its chart; check the figures that README.md quotes");
         }
         return report;
     }

@@ -1,4 +1,4 @@
-# Before you merge an update of RocksDB, H2 or Pekko, read "Compatibility between releases" in CONTRIBUTING.md.
+# Before you merge an update of RocksDB, H2 or Pekko, read "Compatibility between releases" in docs/internals/extending.md.
 version: 2
 updates:
   - package-ecosystem: maven
@@ -54,7 +54,7 @@ updates:
       - dependency-name: aitta
 
   - package-ecosystem: npm
-    directories: [/examples/bullmq, /examples/javascript]
+    directories: [/examples/bullmq, /examples/javascript, /src/site]
     schedule:
       interval: monthly
     groups:

@@ -270,11 +270,11 @@ final class LatencyCompare implements Callable<Integer> {
         Files.writeString(options.output.resolve("latency.svg"), chart);
         System.err.println("\nwrote latency.md and latency.svg to " + options.output);
         if (options.updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/PERFORMANCE.md");
+            Path page = Compare.HOME.resolve("docs/reference/performance.md");
             String markdown =
-                    "![Latency, CPU time and memory at a steady rate](images/latency.svg)\n\n" + report.markdown();
+                    "![Latency, CPU time and memory at a steady rate](../images/latency.svg)\n\n" + report.markdown();
             Files.writeString(page, Report.inserted("latency", markdown, Files.readString(page)));
-            Files.writeString(page.resolveSibling("images/latency.svg"), chart);
+            Files.writeString(page.resolveSibling("../images/latency.svg"), chart);
         }
     }
 

@@ -101,7 +101,7 @@ final class RoutineTrial implements Callable<Integer> {
         String conditions = Report.format(
                 "Three nodes (%s), one partition, %,d keys of %d bytes. %,d requests a second, half of them writes. Latencies in ms.",
                 Deployment.settingsOfAitta(javaOptions), keys, Trial.VALUE_BYTES, rate);
-        options.publish("routine", "PERFORMANCE.md", conditions, table, !hasFailed);
+        options.publish("routine", "reference/performance.md", conditions, table, !hasFailed);
         return hasFailed ? 1 : 0;
     }
 

@@ -43,7 +43,7 @@ enum Contender {
         var all =
                 switch (product) {
                     case AITTA -> Scenario.of(Api.values());
-                    case ETCD -> Scenario.of(Api.STREAMING);
+                    case ETCD -> Scenario.ofEtcd();
                     case REDIS, KVROCKS -> Scenario.of(Api.REDIS);
                 };
         return all.stream()

@@ -51,7 +51,7 @@ record Report(Map<Contender, Measurement> measurements) {
     Optional<Result> result(Column column, Scenario scenario) {
         return Optional.ofNullable(measurements.get(column.contender))
                 .map(measurement -> measurement.results().get(column.partitions))
-                .map(results -> results.getOrDefault(scenario, results.get(scenario.substitute())));
+                .map(results -> results.get(scenario));
     }
 
     /** What a reader must know about the run, in short lines, which the chart shows too. */

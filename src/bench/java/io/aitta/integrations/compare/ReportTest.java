@@ -28,7 +28,7 @@ class ReportTest {
             Contender.REDIS_3,
             measured("Redis 8", true, Scenario.SET, 40_000),
             Contender.ETCD_1,
-            measured("etcd 3", true, Scenario.WRITES, 5_000))));
+            measured("etcd 3", true, Scenario.UNARY_WRITES, 5_000))));
 
     private static Measurement measured(String name, boolean level, Scenario scenario, double perSecond) {
         var results = Map.of(1, Map.of(scenario, new Result(perSecond, 400, 3_000)));

@@ -65,12 +65,8 @@ enum Scenario {
                 .toList();
     }
 
-    /** The scenario that stands in for this one in a system without it. All calls to etcd are unary. */
-    Scenario substitute() {
-        return switch (this) {
-            case UNARY_WRITES -> WRITES;
-            case UNARY_READS -> READS;
-            default -> this;
-        };
+    /** All calls to etcd are unary, so etcd has no counterpart of many requests on one stream. */
+    static List<Scenario> ofEtcd() {
+        return List.of(SERIAL_WRITES, BATCHED_WRITES, UNARY_WRITES, BATCHED_READS, UNARY_READS);
     }
 }

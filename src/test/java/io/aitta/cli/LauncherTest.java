@@ -160,6 +160,12 @@ class LauncherTest {
                     AITTA_JAVA_OPTS   | -Xmx4g -Xms128m            | MinHeapSize=134217728
                     AITTA_JAVA_OPTS   | -Xmx4g -Xms1g              | MinHeapSize=1073741824
                     AITTA_JAVA_OPTS   | -Xmx4g -Xmn1g              | MaxNewSize=1073741824
+                    JAVA_TOOL_OPTIONS | -Xmx2g -Xms1g -Xmn64m      | MinHeapSize=1073741824 MaxNewSize=67108864
+                    AITTA_JAVA_OPTS   | -XX:InitialHeapSize=64m    | InitialHeapSize=67108864
+                    AITTA_JAVA_OPTS   | -XX:MaxNewSize=64m         | MaxNewSize=67108864
+                    AITTA_JAVA_OPTS   | -XX:NewRatio=3             | UseG1GC=true
+                    AITTA_JAVA_OPTS   | -XX:MaxRAM=1g -XX:InitialRAMPercentage=50 | InitialHeapSize=536870912
+                    AITTA_JAVA_OPTS   | -XX:+UseZGC -Xmx256m       | UseTransparentHugePages=false
                     AITTA_JAVA_OPTS   | -XX:+UseG1GC               | MaxTenuringThreshold=15
                     JAVA_TOOL_OPTIONS | -XX:+UseSerialGC           | UseG1GC=false
                     """)

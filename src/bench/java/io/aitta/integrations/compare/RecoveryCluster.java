@@ -93,10 +93,10 @@ final class RecoveryCluster implements AutoCloseable {
     }
 
     private void launch(int node) throws IOException {
-        // Otherwise the fourth node could get a replica as soon as it joins, before it replaces a node.
-        String options = javaOptions + " -Daitta.orchestrator.auto-balance=off";
         Path jdk = Path.of(System.getProperty("java.home"));
-        var command = servers.aittaCommand(node, INITIAL_NODES, launcher, jdk, options);
+        var command = servers.aittaCommand(node, INITIAL_NODES, launcher, jdk, javaOptions);
+        // Otherwise the fourth node could get a replica as soon as it joins, before it replaces a node.
+        command.command().add("-Daitta.orchestrator.auto-balance=off");
         if (config != null) {
             command.command().add("--config=" + config.toAbsolutePath());
         }

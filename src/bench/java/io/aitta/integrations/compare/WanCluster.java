@@ -64,8 +64,9 @@ final class WanCluster implements AutoCloseable {
                     "--zone=" + places.get(node).zone,
                     "--data-dir=" + servers.directory(node),
                     "--host=" + address(node),
-                    "--seeds=" + seeds);
-            command.environment().put("AITTA_JAVA_OPTS", javaOptions + " -Daitta.metrics.sample=1s");
+                    "--seeds=" + seeds,
+                    "-Daitta.metrics.sample=1s");
+            command.environment().put("AITTA_JAVA_OPTS", javaOptions);
             processes.put(node, servers.start(command));
         }
         for (int node : nodes) {

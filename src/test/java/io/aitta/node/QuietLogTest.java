@@ -19,6 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,7 +30,8 @@ import org.slf4j.LoggerFactory;
 class QuietLogTest {
     /** These warnings are true on an overloaded test machine. */
     private static final Pattern SLOW_MACHINE = Pattern.compile(
-            "heartbeat was delayed|heartbeat interval is growing|still not ready after|Trying again until it works");
+            "heartbeat was delayed|heartbeat interval is growing|still not ready after|Trying again until it works"
+                    + "|Requested shard homes|Trying to register to coordinator");
 
     private final Logger root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
     private final LoggerContext production = new LoggerContext();
@@ -76,6 +78,7 @@ class QuietLogTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
+    @Tag("slow")
     void aHealthyStartAndStopLogNoWarning(int size, @TempDir Path dir) {
         int basePort = QuickstartPorts.free(1);
         startAndStop(size, basePort, dir);

@@ -3,7 +3,8 @@ package io.aitta.common.round;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -11,17 +12,21 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Lets each busy {@link RoundExecutor} look for slow tasks. Waking up costs far more than a check, so one thread serves
- * all executors of the process. The thread sleeps while all executors are idle, and exits after a minute. Thread-safe.
+ * all executors of the process. The thread sleeps while all executors are idle, and then soon exits. Thread-safe.
  */
 final class SlowTaskMonitor {
 
     private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-    private static final Executor THREAD = Executors.newCachedThreadPool(work -> {
-        var thread = new Thread(work, "aitta-slow-task-monitor");
-        thread.setDaemon(true);
-        return thread;
-    });
+    /** Longer than the intervals of an idle node's timers, but short, because a closed node must leave no thread behind. */
+    private static final long KEEP_ALIVE_SECONDS = 2;
+
+    private static final Executor THREAD =
+            new ThreadPoolExecutor(0, 1, KEEP_ALIVE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), work -> {
+                var thread = new Thread(work, "aitta-slow-task-monitor");
+                thread.setDaemon(true);
+                return thread;
+            });
 
     private static final Queue<BooleanSupplier> CHECKS = new ConcurrentLinkedQueue<>();
 

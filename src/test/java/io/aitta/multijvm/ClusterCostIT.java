@@ -48,7 +48,7 @@ class ClusterCostIT {
     void measuresTheCostOfAnIdleClusterAndOfARepair() throws Exception {
         int nodes = Integer.getInteger("aitta.cost.nodes");
         // A dozen JVMs that start on a few cores pause for seconds. This does not change what they send.
-        var plan = Cluster.Plan.forked(nodes).with("aitta.metrics.long-gc-pause=1h");
+        var plan = Cluster.Plan.forked(nodes);
         var options = new ArrayList<>(plan.jvm().orElseThrow());
         options.add("-Dpekko.cluster.failure-detector.acceptable-heartbeat-pause=8s");
         var cluster = stage.cluster(plan.withJvmOptions(options));

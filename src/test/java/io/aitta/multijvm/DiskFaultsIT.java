@@ -10,6 +10,7 @@ import io.aitta.client.AittaTable;
 import io.aitta.client.DeleteOutcome;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.CheckClusterRequest;
+import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -171,11 +173,12 @@ class DiskFaultsIT {
         Probes.awaitHealthy(victim);
         awaitWritable(table);
         var admin = cluster.client(DEADLINE).admin();
+        Supplier<List<CheckFinding>> findings = () ->
+                admin.checkCluster(CheckClusterRequest.getDefaultInstance()).getFindingsList();
         Await.until(
-                "nothing is wrong but that the disks are small",
+                () -> "nothing is wrong but that the disks are small: " + findings.get(),
                 LIMIT,
-                () -> admin.checkCluster(CheckClusterRequest.getDefaultInstance()).getFindingsList().stream()
-                        .allMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_DISK));
+                () -> findings.get().stream().allMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_DISK));
     }
 
     @Test

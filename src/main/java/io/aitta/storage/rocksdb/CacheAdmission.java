@@ -1,5 +1,7 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.common.primitives.Longs;
+
 /**
  * Decides which reads of RocksDB are copied into the {@link RowCache}.
  *
@@ -29,28 +31,52 @@ class CacheAdmission {
 
     private static final int ROWS_AHEAD = 64;
 
-    /** A miss is remembered for about {@code 2^MISS_SLOT_BITS} misses of other rows. */
-    private static final int MISS_SLOT_BITS = 16;
+    /**
+     * A larger cache remembers more misses, and so admits rows that are read less often. The default of 128 MiB gets
+     * 65,536 slots.
+     */
+    private static final int CACHE_BYTES_PER_MISS_SLOT = 2 << 10;
 
+    private static final int MIN_MISS_SLOTS = 1 << 16;
+    private static final int MAX_MISS_SLOTS = 1 << 24;
     private static final int MISSES_TO_ADMIT = 3;
     private static final int MISS_COUNT_MASK = 3;
 
+    /**
+     * A row with this bit keeps its slot through one miss of another row. Otherwise two hot rows that share a slot, and
+     * are read in turn, would displace each other for ever.
+     */
+    private static final int SECOND_CHANCE = 4;
+
+    private static final int FINGERPRINT_MASK = ~(SECOND_CHANCE | MISS_COUNT_MASK);
+
     private final int[] credits = new int[COUNTERS];
 
-    /** Each slot has the hash of the row that missed there last, with the number of its misses in the lowest bits. */
-    private final int[] recentMisses = new int[1 << MISS_SLOT_BITS];
+    /** Each slot has the hash of a row that missed there, {@link #SECOND_CHANCE}, and the number of the row's misses. */
+    private final int[] recentMisses;
+
+    /** @param cacheBytes the size of the row cache */
+    CacheAdmission(long cacheBytes) {
+        recentMisses = new int
+                [(int) Longs.constrainToRange(cacheBytes / CACHE_BYTES_PER_MISS_SLOT, MIN_MISS_SLOTS, MAX_MISS_SLOTS)];
+    }
 
     /** Records that a row was read from RocksDB, and returns whether it should be cached. Tests override this. */
     boolean admitsRow(RowCache.Key row) {
         // Fibonacci hashing, so that keys which differ only in their last byte get different slots.
         int hash = row.hashCode() * 0x9E3779B9;
-        int slot = hash >>> (Integer.SIZE - MISS_SLOT_BITS);
-        int fingerprint = hash & ~MISS_COUNT_MASK;
+        int slot = (int) ((Integer.toUnsignedLong(hash) * recentMisses.length) >>> Integer.SIZE);
+        int fingerprint = hash & FINGERPRINT_MASK;
         int last = recentMisses[slot];
-        int earlierMisses = (last & ~MISS_COUNT_MASK) == fingerprint ? last & MISS_COUNT_MASK : 0;
-        int misses = Math.min(earlierMisses + 1, MISSES_TO_ADMIT);
-        recentMisses[slot] = fingerprint | misses;
-        return misses == MISSES_TO_ADMIT;
+        boolean isSameRow = (last & FINGERPRINT_MASK) == fingerprint;
+        if (!isSameRow && (last & SECOND_CHANCE) != 0) {
+            recentMisses[slot] = last & ~SECOND_CHANCE;
+            return false;
+        }
+        int misses = isSameRow ? Math.min((last & MISS_COUNT_MASK) + 1, MISSES_TO_ADMIT) : 1;
+        boolean isAdmitted = misses == MISSES_TO_ADMIT;
+        recentMisses[slot] = fingerprint | (isAdmitted ? 0 : SECOND_CHANCE) | misses;
+        return isAdmitted;
     }
 
     /** Records a read that cached ranges have served completely. */

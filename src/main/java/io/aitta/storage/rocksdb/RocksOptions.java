@@ -23,7 +23,7 @@ final class RocksOptions {
         // Combining insert hints with range deletions needs RocksDB 9.2 or newer.
         named.put("memtable_insert_with_hint_prefix_extractor", "rocksdb.CappedPrefix." + prefixBytes);
         // Drop the blocks of compacted files from the block cache. Otherwise they fill it, however small the store is.
-        // With this value, RocksDB stops looking for a file's blocks once fewer than about one in 20,000 is cached.
+        // A higher value makes RocksDB search longer for the blocks of a file of which few are cached.
         named.put("uncache_aggressiveness", "1000");
         try (var database = new DBOptions();
                 var family = Objects.requireNonNull(

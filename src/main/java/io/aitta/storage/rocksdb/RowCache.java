@@ -136,7 +136,7 @@ class RowCache {
      * @param background runs write-backs
      */
     RowCache(Engine engine, long bytes, Executor background) {
-        this(engine, bytes, background, new CacheAdmission());
+        this(engine, bytes, background, new CacheAdmission(bytes));
     }
 
     RowCache(Engine engine, long bytes, Executor background, CacheAdmission admission) {

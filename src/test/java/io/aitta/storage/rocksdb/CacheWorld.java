@@ -141,7 +141,7 @@ final class CacheWorld implements AutoCloseable {
         // Most visits load a range, and a short one, so that ranges end in the middle of a collection.
         // Caffeine evicts at random, so its misses must not draw from the generator of the steps.
         var ofRanges = new Random(seed);
-        var admission = new CacheAdmission() {
+        var admission = new CacheAdmission(CACHE_BYTES) {
             @Override
             boolean admitsRange(RowCache.Key collection) {
                 return ofRanges.nextInt(4) > 0;

@@ -49,14 +49,14 @@ class RowCacheTest {
     private static final int CACHE_BYTES = 256 << 10;
     private static final Executor NEVER = task -> {};
 
-    private static final CacheAdmission EVERY_RANGE = new CacheAdmission() {
+    private static final CacheAdmission EVERY_RANGE = new CacheAdmission(CACHE_BYTES) {
         @Override
         boolean admitsRange(RowCache.Key collection) {
             return true;
         }
     };
 
-    private static final CacheAdmission EVERY_ROW = new CacheAdmission() {
+    private static final CacheAdmission EVERY_ROW = new CacheAdmission(CACHE_BYTES) {
         @Override
         boolean admitsRow(RowCache.Key row) {
             return true;
@@ -71,7 +71,7 @@ class RowCacheTest {
     private boolean isDiskFull;
 
     private ReplicaStore open(Executor background) {
-        return open(background, new CacheAdmission());
+        return open(background, new CacheAdmission(CACHE_BYTES));
     }
 
     private ReplicaStore open(Executor background, CacheAdmission admission) {

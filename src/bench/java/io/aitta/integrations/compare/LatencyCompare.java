@@ -20,7 +20,6 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -39,11 +38,16 @@ import picocli.CommandLine.Option;
         description = {
             "Measures the tail latency, CPU time and memory of Aitta, Redis, Kvrocks and etcd at a steady rate.",
             "An open loop reads and writes random keys at random times. Each system is loaded once, and measured three times for "
-                    + "--duration. Aitta has its default settings, unless AITTA_JAVA_OPTS is set, and is warmed up for --warm-up "
-                    + "for each node. Needs Linux, and takes up to 15 minutes.%n"
+                    + "--duration. Aitta has its default settings, unless AITTA_JAVA_OPTS is set, and is warmed up for three times "
+                    + "--warm-up. Needs Linux, and takes up to 15 minutes.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option.")
 final class LatencyCompare implements Callable<Integer> {
+    /** The JIT compiler counts calls, not time. So three nodes are warmed up at this multiple of their low rate. */
+    static final int WARM_UP_SPEED = 4;
+
+    static final int MAX_RATE = 1_000_000;
+
     @Option(
             names = "--only",
             paramLabel = "SYSTEM",
@@ -88,8 +92,10 @@ final class LatencyCompare implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Map.of("--keys", keys, "--etcd-keys", etcdKeys, "--rate", rate, "--low-rate", lowRate)
-                .forEach((option, value) -> Numbers.checkWithin(option, value, 1, Integer.MAX_VALUE));
+        Numbers.checkWithin("--keys", keys, 1, Integer.MAX_VALUE);
+        Numbers.checkWithin("--etcd-keys", etcdKeys, 1, Integer.MAX_VALUE);
+        Numbers.checkWithin("--rate", rate, 1, MAX_RATE);
+        Numbers.checkWithin("--low-rate", lowRate, 1, MAX_RATE);
         var conditions = List.of(
                 Report.format(
                         "All nodes and the load generator on one machine. %d-byte values, half of the requests write, %d runs of %s. %s.",
@@ -124,10 +130,10 @@ final class LatencyCompare implements Callable<Integer> {
             System.err.println(system + ": warming up ...");
             servers.usage().settle(options.duration);
             // Only a JVM needs long. With the other systems, it is the load generator that warms up.
-            Duration warmUp = system.product == Product.AITTA
-                    ? options.warmUp.multipliedBy(system.nodes)
-                    : options.warmUp.dividedBy(10);
-            OpenLoop.during(loaded.target, rates.get(0), loaded.keys, () -> Await.pass(warmUp));
+            Duration warmUp =
+                    system.product == Product.AITTA ? options.warmUp.multipliedBy(3) : options.warmUp.dividedBy(10);
+            int warmUpRate = system == Contender.AITTA_3 ? WARM_UP_SPEED * lowRate : rates.get(0);
+            OpenLoop.during(loaded.target, warmUpRate, loaded.keys, () -> Await.pass(warmUp));
             var results = rates.stream()
                     .map(perSecond -> measure(system, servers, loaded, perSecond))
                     .toList();

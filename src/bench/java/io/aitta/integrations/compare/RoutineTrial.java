@@ -33,8 +33,8 @@ import redis.clients.jedis.util.SafeEncoder;
             "Measures the tail latency of three nodes of Aitta during routine work.",
             "An open loop sends GET and SET at a steady rate: to a quiet cluster, and during a full backup, an index build, a "
                     + "compaction, mass expiry, the first minute of a new primary, and a replica's move. The warm-up is "
-                    + "--warm-up for each node. The quiet period is twice --duration, and that of the new primary six times. "
-                    + "Needs Linux, and takes about seven minutes.%n"
+                    + "--warm-up for each node. The quiet period is twice --duration, and that of a new primary six times. "
+                    + "Needs Linux, and takes about eight minutes.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a step failed, 2 for a wrong option.")
 final class RoutineTrial implements Callable<Integer> {
@@ -79,7 +79,7 @@ final class RoutineTrial implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Numbers.checkWithin("--keys", keys, 10_000, Integer.MAX_VALUE);
-        Numbers.checkWithin("--rate", rate, 1, Integer.MAX_VALUE);
+        Numbers.checkWithin("--rate", rate, 1, LatencyCompare.MAX_RATE);
         Report.header(
                 table,
                 List.of(
@@ -115,7 +115,7 @@ final class RoutineTrial implements Callable<Integer> {
         SteadyData.load(cluster.primaryRedisPort(), keys);
         System.err.println("warming up ...");
         try (var target = new RedisTarget(cluster.primaryRedisPort(), false)) {
-            OpenLoop.during(target, rate, keys, () -> {
+            OpenLoop.during(target, LatencyCompare.WARM_UP_SPEED * rate, keys, () -> {
                 Await.pass(options.warmUp.multipliedBy(NODES));
                 prepareCompaction().run();
             });
@@ -127,7 +127,9 @@ final class RoutineTrial implements Callable<Integer> {
         step(Report.format("an index build, %,d hashes", keys / 10), this::buildIndex);
         step("a compaction on all nodes", name -> measure(name, prepareCompaction()));
         step(Report.format("the expiry of %,d keys", keys / 3), name -> expire(name, hashesTime.plusSeconds(8)));
-        step("the start of a new primary", this::transferPrimary);
+        int firstPrimary = cluster.redisPorts().indexOf(cluster.primaryRedisPort());
+        step("a new primary, on a node that has never had clients", name -> transferPrimary(name, aSecondary()));
+        step("a new primary, on a warm node", name -> transferPrimary(name, firstPrimary));
         step("a replica's move to a new node", this::moveReplica);
     }
 
@@ -222,9 +224,8 @@ final class RoutineTrial implements Callable<Integer> {
         prepareCompaction().run();
     }
 
-    /** The clients move with the primary, as those of Sentinel do, to a node that has not served a client before. */
-    private void transferPrimary(String name) throws IOException {
-        int node = aSecondary();
+    /** The clients move with the primary, as those of Sentinel do. */
+    private void transferPrimary(String name, int node) throws IOException {
         var request = TransferPrimaryRequest.newBuilder()
                 .setTable(TABLE)
                 .setNode("n" + node)

@@ -22,25 +22,24 @@ final class ExpiryDebt {
     private static final int REMOVALS_PER_WRITE = 2;
 
     /**
-     * A removal of expired keys runs only when this many are owed, and then checks up to this many. Removals are
-     * batched because each search for expired keys visits all buckets.
+     * A removal of expired keys runs only when this many are owed, because each search for expired keys looks at all
+     * buckets. The partition's writes wait for a removal, so under a light load it stays about this small.
      */
-    private static final int REMOVALS_AT_ONCE = 2_000;
+    private static final int MIN_REMOVALS = 128;
+
+    /** The limit of one removal. Only large entries, which a heavy load causes, incur so much debt at once. */
+    private static final int MAX_REMOVALS = 2_000;
 
     /**
      * While the rows of the expired keys are being loaded, writes of expiry times continue until {@link #owedRemovals}
      * reaches this number. The removal then runs, even if it has to wait for the disk.
      */
-    private static final int MAX_OWED_REMOVALS = 10 * REMOVALS_AT_ONCE;
+    private static final int MAX_OWED_REMOVALS = 10 * MAX_REMOVALS;
 
     /**
      * If a removal of expired keys still misses rows after this many background loads in a row, it waits for the disk.
      */
     private static final int MAX_REMOVAL_LOADS = 2;
-
-    private static final Operation REMOVAL = Operation.newBuilder()
-            .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(REMOVALS_AT_ONCE))
-            .build();
 
     /** Which operations of requests an entry accepts. */
     enum Admits {
@@ -108,15 +107,20 @@ final class ExpiryDebt {
     }
 
     private boolean isRemovalDue() {
-        return owedRemovals >= MAX_OWED_REMOVALS || owedRemovals >= REMOVALS_AT_ONCE && isRemovalLoaded.getAsBoolean();
+        return owedRemovals >= MAX_OWED_REMOVALS || owedRemovals >= MIN_REMOVALS && isRemovalLoaded.getAsBoolean();
     }
 
     private void removeExpired(EntryBuilder entry) {
-        var execution = entry.execute(REMOVAL, removalLoads < MAX_REMOVAL_LOADS && owedRemovals < MAX_OWED_REMOVALS);
+        int limit = (int) Math.min(owedRemovals, MAX_REMOVALS);
+        var removal = Operation.newBuilder()
+                .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(limit))
+                .build();
+        var execution = entry.execute(removal, removalLoads < MAX_REMOVAL_LOADS && owedRemovals < MAX_OWED_REMOVALS);
         if (execution instanceof Delayed delayed) {
             if (delayed.reason() == WriteDelay.COLD_ROWS) {
                 removalLoads++;
-                isRemovalLoaded = deferral.loadInBackground(REMOVAL.toByteArray());
+                // The debt grows during the load, so the load covers the largest removal.
+                isRemovalLoaded = deferral.loadInBackground(Operations.removeExpired(MAX_REMOVALS));
             }
             return;
         }
@@ -129,7 +133,7 @@ final class ExpiryDebt {
         int lookedAt = ran.outcome().getRemoveExpired().getLookedAt();
         Invariant.check(
                 lookedAt <= owedRemovals, "a removal pays for %d keys, but %d are owed", lookedAt, owedRemovals);
-        boolean mayBeMore = lookedAt == REMOVALS_AT_ONCE || lookedAt > 0 && entry.shouldYield();
+        boolean mayBeMore = lookedAt == limit || lookedAt > 0 && entry.shouldYield();
         owedRemovals = mayBeMore ? owedRemovals - lookedAt : 0;
         entry.commit();
         if (lookedAt > 0) {

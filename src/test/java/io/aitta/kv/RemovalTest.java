@@ -201,6 +201,20 @@ class RemovalTest {
         assertThat(state.expiryIndex().size()).isLessThan(1_200);
     }
 
+    /** All other writes of the partition wait for a removal. */
+    @Test
+    void aLightLoadWorksOffABurstInSmallRemovals() {
+        state.apply(1000, expiringSoon("burst", 3_000));
+        // Nothing has expired yet, so this write clears the debt of the burst.
+        state.apply(1000, set("other"));
+        for (int round = 0; round < 150; round++) {
+            int before = state.expiryIndex().size();
+            state.apply(2000, expiringSoon(round + "-", 10));
+            assertThat(before - state.expiryIndex().size()).isLessThan(200);
+        }
+        assertThat(state.expiryIndex().size()).isLessThan(1_700);
+    }
+
     /** Long keys fill an entry with fewer removals than the writes have made necessary. */
     @Test
     void writersWaitWhileRemovalIsBehind() {

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.base.Strings;
 import io.aitta.api.redis.RespClient;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
@@ -15,12 +16,14 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Uses what the clients of a {@link Load} do not: collections, scripts, searches, blocked commands, subscriptions, and connections that
- * are closed in the middle of their work. Its data is bounded, so the resources of the nodes must reach a plateau. Any request may
- * fail, but a successful one must have a possible result. Its main connection stays open for as long as its node allows.
+ * Uses what the clients of a {@link Load} do not: collections, scripts, searches, blocked commands, subscriptions, large requests across
+ * partitions, and connections that are closed in the middle of their work. Its data is bounded, so the resources of the nodes must
+ * reach a plateau. Any request may fail, but a successful one must have a possible result. Its main connection stays open for as long as
+ * its node allows.
  *
  * <p>Used by one thread at a time.
  */
@@ -29,6 +32,18 @@ final class SoakApplication implements Load.Client {
     private static final int MEMBERS = 200;
     private static final int SCRIPT_VARIANTS = 50;
     private static final int LARGEST_VALUE_BYTES = 128 << 10;
+
+    /** The keys of the large requests. They have no hash tag, so they lie in all partitions, and hold 3 MB together. */
+    private static final List<String> BULK_KEYS =
+            IntStream.range(0, 1_500).mapToObj(i -> "bulk:" + i).toList();
+
+    private static final int BULK_VALUE_BYTES = 2_000;
+
+    /** Large requests are paced by time, because at a share of the rate they would be all that the cluster does. */
+    private static final Duration LARGE_REQUEST_INTERVAL = Duration.ofSeconds(20);
+
+    /** Declares no key, so that the coordinator has to discover the keys. */
+    private static final String BULK_SCRIPT = "for i = 0, ARGV[1] - 1 do redis.call('set', 'bulk:' .. i, ARGV[2]) end";
 
     /** Moves an amount between two accounts, in a hash and in a sorted set. Returns the sum of the hash, and the differences. */
     private static final String TRANSFER_SCRIPT =
@@ -69,7 +84,10 @@ final class SoakApplication implements Load.Client {
         ABANDONED_WAITER(1),
         ABANDONED_SUBSCRIBER(1),
         ABANDONED_TRANSACTION(1),
-        ABANDONED_WATCH(1);
+        ABANDONED_WATCH(1),
+        LARGE_MSET(0),
+        LARGE_SCRIPT(0),
+        LARGE_MGET(0);
 
         final int weight;
 
@@ -91,6 +109,9 @@ final class SoakApplication implements Load.Client {
             .flatMap(activity -> Collections.nCopies(activity.weight, activity).stream())
             .toList();
 
+    private static final List<Activity> LARGE_REQUESTS =
+            List.of(Activity.LARGE_MSET, Activity.LARGE_MGET, Activity.LARGE_SCRIPT, Activity.LARGE_MGET);
+
     private final List<ClusterNode> nodes;
     private final String table;
     private final Random random;
@@ -98,6 +119,8 @@ final class SoakApplication implements Load.Client {
     private final Map<Activity, String> lastErrors = new EnumMap<>(Activity.class);
 
     private boolean hasIndex;
+    private int largeRequests;
+    private long lastLargeRequestNanos = System.nanoTime();
 
     /** Null while there is no main connection. */
     private RespClient redis;
@@ -112,7 +135,7 @@ final class SoakApplication implements Load.Client {
     /** Synchronized, because the thread of the last round may still be waiting for a reply. */
     @Override
     public synchronized boolean step(int i) {
-        var activity = BY_WEIGHT.get(random.nextInt(BY_WEIGHT.size()));
+        var activity = nextActivity();
         try {
             if (redis == null) {
                 redis = connect();
@@ -127,6 +150,14 @@ final class SoakApplication implements Load.Client {
             disconnect();
         }
         return false;
+    }
+
+    private Activity nextActivity() {
+        if (System.nanoTime() - lastLargeRequestNanos < LARGE_REQUEST_INTERVAL.toNanos()) {
+            return BY_WEIGHT.get(random.nextInt(BY_WEIGHT.size()));
+        }
+        lastLargeRequestNanos = System.nanoTime();
+        return LARGE_REQUESTS.get(largeRequests++ % LARGE_REQUESTS.size());
     }
 
     private void perform(Activity activity, String tag, String member) {
@@ -171,7 +202,27 @@ final class SoakApplication implements Load.Client {
                     call(other, "SADD", tag + "set", member);
                 });
             case ABANDONED_WATCH -> abandonWatch(tag);
+            case LARGE_MSET -> {
+                String value = bulkValue();
+                callWithAll("MSET", BULK_KEYS.stream().flatMap(key -> Stream.of(key, value)));
+            }
+            case LARGE_SCRIPT -> call(redis, "EVAL", BULK_SCRIPT, "0", Integer.toString(BULK_KEYS.size()), bulkValue());
+            case LARGE_MGET -> {
+                var values = (List<?>) callWithAll("MGET", BULK_KEYS.stream());
+                assertThat(values.size()).isEqualTo(BULK_KEYS.size());
+                assertThat(values.stream().distinct().count())
+                        .as("different values of keys that are only written together")
+                        .isOne();
+            }
         }
+    }
+
+    private String bulkValue() {
+        return Strings.padEnd(unique(), BULK_VALUE_BYTES, 'v');
+    }
+
+    private Object callWithAll(String command, Stream<String> arguments) {
+        return call(redis, Stream.concat(Stream.of(command), arguments).toArray(String[]::new));
     }
 
     private void transfer(String tag) {

@@ -313,8 +313,7 @@ final class Cluster implements AutoCloseable {
         if (plan.loopDisks()) {
             disks.computeIfAbsent(node, unmounted -> LoopDisk.mount(node.dataDir(), 1024));
         }
-        // On a busy machine, any garbage collection can be long. `aitta check` would report that pause for minutes.
-        var settings = new ArrayList<>(List.of("aitta.metrics.long-gc-pause=1h"));
+        var settings = new ArrayList<String>();
         if (plan.cuttable()) {
             links.attach(node).forEach((key, value) -> settings.add(key + "=" + value));
         }

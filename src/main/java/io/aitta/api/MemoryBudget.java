@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.rpc.Code;
 import io.aitta.common.HeapShare;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Comparator;
@@ -135,7 +136,7 @@ public final class MemoryBudget {
     }
 
     private void evict(Usage victim) {
-        if (!victim.account.release()) {
+        if (!victim.account.release(true)) {
             return;
         }
         evictions.incrementAndGet();
@@ -159,6 +160,17 @@ public final class MemoryBudget {
                 .with("limit", "aitta.limits.memory");
     }
 
+    /** No client gets this error. Its status keeps it out of the warnings and of the metrics for failures of the node. */
+    private static ApiException disconnected() {
+        return new ApiException(
+                Code.CANCELLED,
+                ErrorReason.CONNECTION_LOST,
+                "the client has disconnected",
+                Optional.empty(),
+                0,
+                Map.of());
+    }
+
     /** The memory of one connection. */
     public final class Account implements AutoCloseable {
         private final long id = lastId.incrementAndGet();
@@ -171,6 +183,7 @@ public final class MemoryBudget {
         private volatile long bytes;
         private volatile boolean isAuthenticated;
         private volatile boolean isClosed;
+        private volatile boolean isEvicted;
 
         private Account(String name, int fixedBytes) {
             this.name = name;
@@ -215,15 +228,16 @@ public final class MemoryBudget {
         /** Releases all reservations. Idempotent. */
         @Override
         public void close() {
-            release();
+            release(false);
         }
 
-        private boolean release() {
+        private boolean release(boolean isEviction) {
             synchronized (this) {
                 if (isClosed) {
                     return false;
                 }
                 count(-bytes);
+                isEvicted = isEviction;
                 isClosed = true;
                 usedFixed.addAndGet(-fixedBytes);
                 accounts.remove(this);
@@ -293,7 +307,7 @@ public final class MemoryBudget {
          * Charges a new request. A large consumer is rejected before the budget is full, so that it can retry on the
          * same connection.
          *
-         * @throws ApiException OVERLOADED if the request is rejected, or the account is closed
+         * @throws ApiException OVERLOADED if the request is rejected; otherwise as {@link #require}
          */
         public void admit(long moreBytes) {
             if (account != null && account.isAboveItsShare(moreBytes)) {
@@ -305,17 +319,17 @@ public final class MemoryBudget {
         /**
          * Charges memory that the caller is about to allocate or to keep.
          *
-         * @throws ApiException OVERLOADED if the account is closed, perhaps by this charge
+         * @throws ApiException as {@link #requireOpen}. This charge itself may evict the account
          */
         public void require(long moreBytes) {
             add(moreBytes);
             requireOpen();
         }
 
-        /** @throws ApiException OVERLOADED if the account is closed */
+        /** @throws ApiException OVERLOADED if the account was evicted; CONNECTION_LOST if its owner has closed it */
         public void requireOpen() {
             if (account != null && account.isClosed()) {
-                throw account.exhausted();
+                throw account.isEvicted ? account.exhausted() : disconnected();
             }
         }
 

@@ -54,8 +54,18 @@ class MemoryBudgetTest {
     }
 
     @Test
+    void aDisconnectedClientIsNotReportedAsALackOfMemory() {
+        var account = client(0);
+        var reservation = account.reserve();
+        account.close();
+        assertThatThrownBy(reservation::requireOpen).hasMessage("CONNECTION_LOST: the client has disconnected");
+    }
+
+    @Test
     void aChargeThatEvictsItsOwnAccountFails() {
-        assertThatThrownBy(() -> client(0).reserve().require(65 * MIB)).isInstanceOf(ApiException.class);
+        assertThatThrownBy(() -> client(0).reserve().require(65 * MIB))
+                .isInstanceOf(ApiException.class)
+                .hasMessageStartingWith("OVERLOADED");
         assertThat(budget.used()).isZero();
     }
 

@@ -136,7 +136,8 @@ class RedisFollowTest extends SingleNodeFixture {
     }
 
     private void followUntilKilled(String command, EveryType copy) throws IOException, InterruptedException {
-        var importer = ChildJvm.of(Aitta.class, ("--endpoints " + endpoints() + " " + command).split(" "))
+        // On a busy machine, a new JVM needs more than the default timeout to load gRPC and connect.
+        var importer = ChildJvm.of(Aitta.class, ("--timeout 30s --endpoints " + endpoints() + " " + command).split(" "))
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
         try {

@@ -68,7 +68,9 @@ final class PrimaryRole {
                 peers.put(node, new Progress(node, termStart));
             }
         }
-        append(Command.NOOP, out, ready, now);
+        // The first entry of a group repeats its initial membership: see SnapshotReceiver.membershipAfter.
+        boolean isLogEmpty = log.lastIndex().equals(LogIndex.ZERO);
+        append(isLogEmpty ? new Command.ChangeMembership(log.membership()) : Command.NOOP, out, ready, now);
     }
 
     /** Whether the first entry of the term is not committed yet, and a voter can be expected to acknowledge it soon. */

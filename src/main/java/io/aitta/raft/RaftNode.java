@@ -553,7 +553,7 @@ public final class RaftNode {
             if (after.isNewerThan(Term.ZERO) && state.log().lastIndex().equals(LogIndex.ZERO)) {
                 // Only a log that ends in the current recovery epoch may lead. All initial voters write this same
                 // entry.
-                var first = new Entry(LogIndex.ZERO.next(), after, Command.NOOP);
+                var first = new Entry(LogIndex.ZERO.next(), after, new Command.ChangeMembership(membership));
                 ready.events().add(new BinlogEvent.Appended(List.of(first)));
             }
             if (knownPrimary.isEmpty()) {

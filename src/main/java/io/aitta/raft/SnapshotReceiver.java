@@ -128,6 +128,9 @@ final class SnapshotReceiver {
      * The membership in effect once the snapshot is installed. An empty snapshot carries no membership, so the log's
      * base membership is used. A replica with a restored disk may get an empty snapshot, because the primary may have
      * applied nothing yet and need this replica's acknowledgements to continue.
+     *
+     * <p>If the log was trimmed, its base membership may be newer than the initial membership. The group's first entry
+     * corrects the membership before the replica applies an entry or regains its vote.
      */
     Membership membershipAfter(Input.SnapshotReady snapshot) {
         boolean isEmpty = isDiskRestored() && snapshot.index().equals(LogIndex.ZERO);

@@ -145,6 +145,25 @@ class DiskRestoredTest {
         assertThat(bench.status().role()).isEqualTo(Status.Role.SECONDARY);
     }
 
+    /** C has trimmed its log up to a membership change, so only the primary still knows the initial membership. */
+    @Test
+    void aRestoredReplicaLearnsTheInitialMembershipAfterAnEmptySnapshot() {
+        var first = Bench.primary().state.log().entry(index(1));
+        var later = Membership.ofVoters(A, C);
+        var second = new Entry(index(2), term(1), new Command.ChangeMembership(later));
+        var bench = Bench.secondary(C);
+        bench.hear(A, append(term(1), 0, LogIndex.ZERO, Term.ZERO, List.of(first, second), index(2)));
+        bench.persisted.add(new BinlogEvent.CheckpointTaken(index(2), term(1), index(3)));
+        bench.restart(index(2), term(1), later);
+        bench.hear(A, reminder(1, 9));
+        bench.hear(A, respond(bench, 9));
+        bench.tell(new Input.SnapshotReady(LogIndex.ZERO, Term.ZERO, Membership.NONE));
+
+        bench.hear(A, append(term(1), 0, LogIndex.ZERO, Term.ZERO, List.of(first), index(1)));
+
+        assertThat(bench.state.log().membershipAt(index(1))).isEqualTo(ABC);
+    }
+
     @Test
     void thePrimaryDoesNotCountARestoredReplicaUntilItHasASnapshot() {
         var primary = Bench.primary();

@@ -305,6 +305,10 @@ final class Simulation {
 
     /** Retires former members some time later, unless they are about to become members again. */
     void membershipCommitted(Membership membership, Term term) {
+        if (safety.committed().value() == 1 && membership.equals(initialVoters)) {
+            // The first entry changes nothing, so the orchestrator learns no term from it.
+            return;
+        }
         membershipTerm = term.isNewerThan(membershipTerm) ? term : membershipTerm;
         for (var node : lastCommitted.all()) {
             if (!membership.contains(node)) {

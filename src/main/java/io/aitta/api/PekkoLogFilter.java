@@ -30,6 +30,13 @@ public final class PekkoLogFilter extends TurboFilter {
     private static final Pattern COORDINATOR_RETRIES =
             Pattern.compile("\\w+: The ShardCoordinator was unable to (update a distributed|get an initial) state");
 
+    /**
+     * This node stops before a peer, which has stopped too, has acknowledged its last system messages. If the control
+     * stream stops because of a failure, Pekko logs that failure separately.
+     */
+    private static final Pattern STOPPED_WITH_PENDING_MESSAGES =
+            Pattern.compile("Association to .* Reason: SystemMessageDelivery stopped with");
+
     private final Map<Logger, LogLimiter> limiters = new ConcurrentHashMap<>();
 
     @Override
@@ -55,7 +62,8 @@ public final class PekkoLogFilter extends TurboFilter {
                 && level.equals(Level.WARN)
                 && logger.getEffectiveLevel().isGreaterOrEqual(Level.INFO)
                 && (PEER_IS_NOT_RUNNING.matcher(message).lookingAt()
-                        || COORDINATOR_RETRIES.matcher(message).lookingAt());
+                        || COORDINATOR_RETRIES.matcher(message).lookingAt()
+                        || STOPPED_WITH_PENDING_MESSAGES.matcher(message).lookingAt());
     }
 
     private static LogLimiter limiter(Logger limited) {

@@ -96,6 +96,15 @@ class QuietLogTest {
         assertThat(warnings()).hasSize(3);
     }
 
+    @Test
+    void aQuarantineIsLoggedUnlessTheNodeIsMerelyStopping() {
+        var pekko = production.getLogger("org.apache.pekko.remote.artery.Association");
+        String quarantined = "Association to [pekko://aitta@a:1] with UID [-1] is irrecoverably failed. Reason: ";
+        pekko.warn(quarantined + "SystemMessageDelivery stopped with [2] pending system messages.");
+        pekko.warn(quarantined + "System message delivery buffer overflow, size [20000]");
+        assertThat(warnings()).singleElement().asString().contains("buffer overflow");
+    }
+
     private static void startAndStop(int size, int basePort, Path dir) {
         var seeds = IntStream.range(0, size)
                 .mapToObj(i -> "127.0.0.1:" + (basePort + i))

@@ -127,7 +127,7 @@ final class RoutineTrial implements Callable<Integer> {
         step(Report.format("an index build, %,d hashes", keys / 10), this::buildIndex);
         step("a compaction on all nodes", name -> measure(name, prepareCompaction()));
         step(Report.format("the expiry of %,d keys", keys / 3), name -> expire(name, hashesTime.plusSeconds(8)));
-        int firstPrimary = cluster.redisPorts().indexOf(cluster.primaryRedisPort());
+        int firstPrimary = primary();
         step("a new primary, on a node that has never had clients", name -> transferPrimary(name, aSecondary()));
         step("a new primary, on a warm node", name -> transferPrimary(name, firstPrimary));
         step("a replica's move to a new node", this::moveReplica);
@@ -255,8 +255,12 @@ final class RoutineTrial implements Callable<Integer> {
         });
     }
 
+    private int primary() {
+        return cluster.redisPorts().indexOf(cluster.primaryRedisPort());
+    }
+
     private int aSecondary() {
-        return (cluster.redisPorts().indexOf(cluster.primaryRedisPort()) + 1) % NODES;
+        return (primary() + 1) % NODES;
     }
 
     private Jedis connect() {

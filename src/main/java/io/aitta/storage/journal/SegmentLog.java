@@ -255,7 +255,7 @@ final class SegmentLog implements BinlogReader {
         writeIndexFiles();
     }
 
-    /** Writes the missing index files of all segments except the {@link #SegmentSet.RECENT_SEGMENTS} newest. */
+    /** Writes the missing index files of all segments except the {@link SegmentSet#RECENT_SEGMENTS} newest. */
     private void writeIndexFiles() {
         for (long number = oldest.number; number <= active.number - SegmentSet.RECENT_SEGMENTS; number++) {
             if (segments.get(number).indexFile() == null && !segments.writeIndexFile(segments.get(number))) {

@@ -599,6 +599,7 @@
               <!-- What applications use. The Javadoc of aitta-client also has the generated messages. -->
               <sourceFileIncludes>
                 <include>io/aitta/client/*.java</include>
+                <!-- The javadoc of JDK 17 crashes if another file of this package is a record with public nested types. -->
                 <include>io/aitta/node/AittaNode.java</include>
                 <include>io/aitta/testkit/*.java</include>
               </sourceFileIncludes>

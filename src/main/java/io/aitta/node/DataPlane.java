@@ -1,21 +1,14 @@
 package io.aitta.node;
 
 import io.aitta.api.pubsub.PubSub;
-import io.aitta.config.Settings;
 import io.aitta.partition.agent.NodeAgentClient;
-import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.RaftTransport;
 import io.aitta.partition.replica.ReplicaContext;
-import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.ExpirySweeper;
 import io.aitta.partition.replica.host.ReplicaHost;
-import io.aitta.partition.replica.host.ReplicaSettings;
-import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.BulkReads;
-import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.remote.RequestTransport;
-import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.retention.Checkpointer;
 import io.aitta.partition.replica.snapshot.ClientDelays;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
@@ -23,9 +16,6 @@ import io.aitta.partition.replica.snapshot.SnapshotServer;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
-import io.aitta.raft.RaftConfig;
-import java.time.Duration;
-import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.Props;
@@ -40,44 +30,8 @@ public record DataPlane(
         PubSub pubSub,
         ReplicaContext context,
         ActorRef<ReplicaHost.Command> host) {
-    /**
-     * @param checkpointBytes see {@link Checkpointer#MAX_REPLAY_BYTES}
-     * @param stallLimit see {@link StallDetector#LIMIT}
-     */
-    public record Options(
-            RaftConfig replication,
-            ReplicaContext.ReplicaLimits limits,
-            SnapshotLimits snapshots,
-            ScanSettings scans,
-            SweeperSettings sweeper,
-            Duration checkpointInterval,
-            long checkpointBytes,
-            Duration stallLimit) {
-        static Options read(Settings settings, ReplicaSettings replica) {
-            return new Options(
-                    replica.replication(),
-                    replica.limits(),
-                    SnapshotLimits.read(settings),
-                    ScanSettings.read(settings),
-                    SweeperSettings.read(settings),
-                    replica.checkpointInterval(),
-                    Checkpointer.MAX_REPLAY_BYTES,
-                    StallDetector.LIMIT);
-        }
-    }
 
-    /**
-     * What the data plane uses of the node's other parts.
-     *
-     * @param onLaneBug is told each bug that a lane has logged and survived
-     */
-    public record Services(
-            Placements placements,
-            BulkReader searches,
-            ReplicaContext.Observers observers,
-            Consumer<RuntimeException> onLaneBug) {}
-
-    public static DataPlane start(Environment environment, Options options, Services services) {
+    public static DataPlane start(Environment environment, DataPlaneOptions options, DataPlaneServices services) {
         var self = environment.self();
         var system = environment.system();
         var replicas = environment.replicas();
@@ -144,7 +98,8 @@ public record DataPlane(
         return SnapshotTransport.start(environment.network().data(), environment.health(), server::tell);
     }
 
-    private static void startBackgroundTasks(Environment environment, Options options, PartitionRouter router) {
+    private static void startBackgroundTasks(
+            Environment environment, DataPlaneOptions options, PartitionRouter router) {
         var system = environment.system();
         var replicas = environment.replicas();
         var disk = environment.disk();

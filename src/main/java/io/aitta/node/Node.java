@@ -92,8 +92,7 @@ final class Node implements AutoCloseable {
                 (partition, term) ->
                         orchestrator.thenAccept(client -> client.reportPrimary(partition, term, base.self())),
                 base.metrics().replicas());
-        var services =
-                new DataPlane.Services(link.placements(), startSearch(base, link.system()), observers, bug -> {});
+        var services = new DataPlaneServices(link.placements(), startSearch(base, link.system()), observers, bug -> {});
         base.lifecycle().endDespiteStuckReplica(base.replicas().resources().stalls()::fault);
         base.opened(link.view().subscribe(topology -> tellReplicas(base.replicas(), topology)));
         var data =

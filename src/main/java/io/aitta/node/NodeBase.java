@@ -40,7 +40,7 @@ record NodeBase(
     record Sections(
             OrchestratorSettings orchestrator,
             ReplicaSettings replica,
-            DataPlane.Options dataPlane,
+            DataPlaneOptions dataPlane,
             HealthSettings health,
             MetricsSettings metrics) {
         static Sections read(Settings settings) {
@@ -48,7 +48,7 @@ record NodeBase(
             return new Sections(
                     OrchestratorSettings.from(settings.config()),
                     replica,
-                    DataPlane.Options.read(settings, replica),
+                    DataPlaneOptions.read(settings, replica),
                     HealthSettings.read(settings),
                     MetricsSettings.read(settings));
         }

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /** The real disks of a node: its storage, and the monitor of the free space. Thread-safe. */
-final class NodeDisk implements Environment.Disk {
+final class NodeDisk implements Disk {
     private final NodeBase base;
     private final NodeStorage storage;
     private final BinlogRetention retention;

@@ -16,6 +16,8 @@ import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.Tracing;
 import io.aitta.node.DataPlane;
+import io.aitta.node.DataPlaneOptions;
+import io.aitta.node.DataPlaneServices;
 import io.aitta.node.Environment;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
@@ -146,7 +148,7 @@ public final class LiveNode implements AutoCloseable {
         plane = DataPlane.start(
                 environment,
                 options(snapshotLimits, sizes),
-                new DataPlane.Services(placements, BulkReader.NONE, observers, bug -> {}));
+                new DataPlaneServices(placements, BulkReader.NONE, observers, bug -> {}));
         router = plane.router();
         replicaContext = plane.context();
         Adapter.spawn(
@@ -189,8 +191,8 @@ public final class LiveNode implements AutoCloseable {
     }
 
     /** Tests make checkpoints and remove expired keys themselves. */
-    private static DataPlane.Options options(SnapshotLimits snapshotLimits, Sizes sizes) {
-        return new DataPlane.Options(
+    private static DataPlaneOptions options(SnapshotLimits snapshotLimits, Sizes sizes) {
+        return new DataPlaneOptions(
                 new RaftConfig(
                         500 * MILLI,
                         50 * MILLI,

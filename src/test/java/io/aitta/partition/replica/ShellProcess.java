@@ -11,6 +11,8 @@ import io.aitta.common.SizeLimits;
 import io.aitta.health.HealthMonitor;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.node.DataPlane;
+import io.aitta.node.DataPlaneOptions;
+import io.aitta.node.DataPlaneServices;
 import io.aitta.node.Environment;
 import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
@@ -130,12 +132,12 @@ final class ShellProcess {
         return new Environment(system, replicas, world.random::nextLong, network, health, entities, disk);
     }
 
-    private DataPlane.Options options() {
+    private DataPlaneOptions options() {
         var snapshotLimits = world.binlogBytes > 0
                 ? new SnapshotLimits(2, ShellWorld.SNAPSHOT_BYTES_PER_SECOND)
                 : new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
 
-        return new DataPlane.Options(
+        return new DataPlaneOptions(
                 REPLICATION,
                 new ReplicaContext.ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
                 snapshotLimits,
@@ -146,11 +148,11 @@ final class ShellProcess {
                 STALL);
     }
 
-    private DataPlane.Services services() {
+    private DataPlaneServices services() {
         var observers = new ReplicaContext.Observers(
                 (partition, term) -> world.orchestrator.elected(partition, new Primary(term, id)),
                 ReplicaMetrics.none());
-        return new DataPlane.Services(
+        return new DataPlaneServices(
                 node.placements(), BulkReader.NONE, observers, bug -> world.failed(id + "'s lane: " + bug));
     }
 

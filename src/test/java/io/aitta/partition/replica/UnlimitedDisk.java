@@ -1,6 +1,6 @@
 package io.aitta.partition.replica;
 
-import io.aitta.node.Environment;
+import io.aitta.node.Disk;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.rocksdb.DiskSpace;
@@ -13,7 +13,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
 /** A store and a journal on a disk that never fills up. */
 record UnlimitedDisk(
         ActorSystem<?> system, Store store, Binlogs binlogs, LongSupplier busyNanos, BinlogRetention retention)
-        implements Environment.Disk {
+        implements Disk {
     @Override
     public long journalBusyNanos() {
         return busyNanos.getAsLong();

@@ -1,0 +1,40 @@
+package io.aitta.node;
+
+import io.aitta.config.Settings;
+import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.flow.StallDetector;
+import io.aitta.partition.replica.host.ReplicaSettings;
+import io.aitta.partition.replica.host.SweeperSettings;
+import io.aitta.partition.replica.reads.ScanSettings;
+import io.aitta.partition.replica.retention.Checkpointer;
+import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.raft.RaftConfig;
+import java.time.Duration;
+
+/**
+ * The settings of a {@link DataPlane}.
+ *
+ * @param checkpointBytes see {@link Checkpointer#MAX_REPLAY_BYTES}
+ * @param stallLimit see {@link StallDetector#LIMIT}
+ */
+public record DataPlaneOptions(
+        RaftConfig replication,
+        ReplicaContext.ReplicaLimits limits,
+        SnapshotLimits snapshots,
+        ScanSettings scans,
+        SweeperSettings sweeper,
+        Duration checkpointInterval,
+        long checkpointBytes,
+        Duration stallLimit) {
+    static DataPlaneOptions read(Settings settings, ReplicaSettings replica) {
+        return new DataPlaneOptions(
+                replica.replication(),
+                replica.limits(),
+                SnapshotLimits.read(settings),
+                ScanSettings.read(settings),
+                SweeperSettings.read(settings),
+                replica.checkpointInterval(),
+                Checkpointer.MAX_REPLAY_BYTES,
+                StallDetector.LIMIT);
+    }
+}

@@ -74,6 +74,9 @@ public final class PartitionRouter implements PartitionAccess {
      */
     private static final long RESEND_NANOS = Duration.ofMillis(300).toNanos();
 
+    /** Like {@link #RESEND_NANOS}, for a read. It is longer, because a read is sent again only once. */
+    private static final long READ_RESEND_NANOS = Duration.ofSeconds(1).toNanos();
+
     /** The timeout of a request to release the snapshot of a scan. */
     private static final long RELEASE_NANOS = Duration.ofSeconds(5).toNanos();
 
@@ -273,16 +276,19 @@ public final class PartitionRouter implements PartitionAccess {
         sendWrite(attempt, attempt.stamp() != null && !attempt.fast(), then);
     }
 
-    /** @param isRepeatable whether the caller sends the attempt again if its outcome is unknown */
-    private void sendWrite(Lanes.Attempt attempt, boolean isRepeatable, Consumer<List<WriteReply>> then) {
-        var partition = attempt.partition();
-        // Another node may not have noticed yet that the primary is lost, and forward the batch to it.
-        boolean mayVanish = isRepeatable
-                && replicaUnlessStuck(partition) == null
+    /** Whether a request must go through another node, which may not have noticed yet that the primary is lost. */
+    private boolean mayBeForwardedToLostPrimary(PartitionId partition) {
+        return replicaUnlessStuck(partition) == null
                 && !placements
                         .primaryOf(partition)
                         .map(node -> isWorking(node, partition))
                         .orElse(true);
+    }
+
+    /** @param isRepeatable whether the caller sends the attempt again if its outcome is unknown */
+    private void sendWrite(Lanes.Attempt attempt, boolean isRepeatable, Consumer<List<WriteReply>> then) {
+        var partition = attempt.partition();
+        boolean mayVanish = isRepeatable && mayBeForwardedToLostPrimary(partition);
         long now = nowNanos();
         long left = attempt.deadlineNanos() - now;
         var write =
@@ -438,6 +444,9 @@ public final class PartitionRouter implements PartitionAccess {
         } else if (read instanceof PendingRequest.BulkRead bulk && !bulk.failedAt.isEmpty()) {
             sendRead(read, untriedHolder(bulk));
         } else {
+            if (read.isRepeatable() && mayBeForwardedToLostPrimary(read.partition)) {
+                read.planResend(nowNanos() + READ_RESEND_NANOS);
+            }
             sendRead(read, routeRead(read.partition, read.level));
         }
     }
@@ -691,6 +700,10 @@ public final class PartitionRouter implements PartitionAccess {
             } else if (isStuck(requireNonNull(request.sentTo), request.partition)
                     && waiting.remove(correlation, request)) {
                 abandon(request, "the replica of " + request.partition + " on " + request.sentTo + " is stuck");
+            } else if (request instanceof PendingRequest.Read read
+                    && read.takeDueResend(now)
+                    && waiting.remove(correlation, request)) {
+                sendRead(read);
             }
         });
         if (!waiting.isEmpty()) {
@@ -724,15 +737,15 @@ public final class PartitionRouter implements PartitionAccess {
         new HashMap<>(waiting).forEach((correlation, request) -> {
             if (mayBeAt(node, request) && waiting.remove(correlation, request)) {
                 abandon(request, why);
+            } else if (request instanceof PendingRequest.KeyRead read && mayHaveBeenForwardedTo(node, read)) {
+                read.planResend(nowNanos() + READ_RESEND_NANOS);
             }
         });
     }
 
     private void abandon(PendingRequest request, String why) {
-        if (request instanceof PendingRequest.BulkRead page
-                && page.query instanceof Query.Search search
-                && search.advancesCursor()) {
-            page.reject(new Rejection(ErrorReason.NO_PRIMARY, "node " + page.sentTo + " did not respond"));
+        if (request instanceof PendingRequest.Read read && !read.isRepeatable()) {
+            read.reject(new Rejection(ErrorReason.NO_PRIMARY, "node " + read.sentTo + " did not respond"));
         } else if (request instanceof PendingRequest.Read read) {
             sendRead(read);
         } else {
@@ -749,7 +762,10 @@ public final class PartitionRouter implements PartitionAccess {
         return node.equals(request.sentTo)
                 || request instanceof PendingRequest.Write write
                         && !write.attempt.fast()
-                        && !node.equals(self)
-                        && placements.holdersOf(request.partition).contains(node);
+                        && mayHaveBeenForwardedTo(node, request);
+    }
+
+    private boolean mayHaveBeenForwardedTo(NodeId node, PendingRequest request) {
+        return !node.equals(self) && placements.holdersOf(request.partition).contains(node);
     }
 }

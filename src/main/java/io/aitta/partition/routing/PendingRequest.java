@@ -15,6 +15,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
@@ -45,6 +46,11 @@ abstract class PendingRequest {
     abstract static class Read extends PendingRequest {
         final ReadLevel level;
 
+        /** When to send the read again if it has no response, on the monotonic clock; empty if that is not planned. */
+        private OptionalLong resendAtNanos = OptionalLong.empty();
+        /** Whether the planned second attempt has been made. There is no third, or a slow read would never complete. */
+        private boolean wasResent;
+
         Read(PartitionId partition, long begunNanos, long deadlineNanos, ReadLevel level) {
             super(partition, begunNanos, deadlineNanos);
             this.level = level;
@@ -54,6 +60,27 @@ abstract class PendingRequest {
         abstract Query remainingQuery();
 
         abstract void reject(Rejection rejection);
+
+        boolean isRepeatable() {
+            return true;
+        }
+
+        /** Plans a second attempt, because the read may have been forwarded to a lost node. Only the first call counts. */
+        void planResend(long atNanos) {
+            if (resendAtNanos.isEmpty()) {
+                resendAtNanos = OptionalLong.of(atNanos);
+            }
+        }
+
+        /** Whether the caller must send the read again now. Returns true at most once. */
+        boolean takeDueResend(long nowNanos) {
+            boolean isDue = !wasResent
+                    && deadlineNanos - nowNanos > 0
+                    && resendAtNanos.isPresent()
+                    && resendAtNanos.getAsLong() - nowNanos <= 0;
+            wasResent |= isDue;
+            return isDue;
+        }
 
         /** A read changes nothing, so an unknown outcome is a rejection. */
         @Override
@@ -190,6 +217,11 @@ abstract class PendingRequest {
         @Override
         Query remainingQuery() {
             return query;
+        }
+
+        @Override
+        boolean isRepeatable() {
+            return !(query instanceof Query.Search search && search.advancesCursor());
         }
 
         @Override

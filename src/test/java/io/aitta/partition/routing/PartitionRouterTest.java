@@ -218,6 +218,29 @@ class PartitionRouterTest {
     }
 
     @Test
+    void aReadThatMayHaveBeenForwardedToALostPrimaryIsSentAgainOnce() {
+        placements.primary = Optional.of(N2);
+        reachable(N2, false);
+        var asked = router.read(PARTITION, List.of(key("k")), ReadLevel.STRONG, deadline(Duration.ofHours(1)));
+        remote.get(N3).expectMessageClass(Replica.Read.class);
+
+        var again = remote.get(N3).expectMessageClass(Replica.Read.class, LONG);
+        // Otherwise a slow read would never complete.
+        remote.get(N3).expectNoMessage(Duration.ofMillis(1_200));
+        again.replyTo().tell(valuesOf(again, 12, true));
+        assertThat(values(asked).index()).isEqualTo(12);
+    }
+
+    @Test
+    void aReadOfKeysIsSentAgainWhenTheNodeToWhichItWasForwardedIsLost() {
+        placements.primary = Optional.of(N2);
+        read(ReadLevel.STRONG);
+        remote.get(N2).expectMessageClass(Replica.Read.class);
+        reachable(N3, false);
+        remote.get(N2).expectMessageClass(Replica.Read.class, LONG);
+    }
+
+    @Test
     void writesWithoutAResponseByTheDeadlineHaveAnUnknownOutcome() {
         written(Acknowledgement.QUORUM, Duration.ofMillis(50), key("a"), key("b"));
         assertThat(responses.await(2)).allMatch(WriteReply.Unknown.class::isInstance);

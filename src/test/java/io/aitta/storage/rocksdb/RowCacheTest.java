@@ -111,17 +111,13 @@ class RowCacheTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(CacheWorld.Bug planted) {
-        assertThatThrownBy(() -> IntStream.rangeClosed(1, 5).forEach(seed -> run(seed, planted)))
-                .hasCauseInstanceOf(AssertionError.class)
-                .satisfies(found -> System.out.println(planted + " was found with "
-                        + found.getMessage().lines().findFirst().orElseThrow()));
+        // Caffeine evicts at random, so no seed is sure to find a bug. About every second run finds the rarest one.
+        Seeds.find(planted, 1, 30, seed -> run(seed, planted));
     }
 
     private void run(long seed, CacheWorld.Bug planted) {
         try (var world = new CacheWorld(seed, planted, directory.resolve("seed-" + seed))) {
             world.run(600);
-        } catch (AssertionError | RuntimeException broken) {
-            throw new AssertionError("seed " + seed + ": " + broken.getMessage(), broken);
         }
     }
 

@@ -57,4 +57,24 @@ public final class Invariant {
     public static Broken broken(String what, Object... values) {
         return new Broken(String.format(Locale.ROOT, what, values));
     }
+
+    /**
+     * The exception for the last branch of a dispatch over a sealed type. Java 17 does not check that a chain of
+     * {@code instanceof} is exhaustive, so a new kind would otherwise be ignored, or taken for another kind. The message has
+     * only the class, because the value may hold users' data.
+     */
+    public static Broken unknownKind(Object value) {
+        return new Broken("no branch handles the kind " + value.getClass().getName());
+    }
+
+    /**
+     * Checks the kinds that share the last branch of a dispatch over a sealed type.
+     *
+     * @throws Broken as by {@link #unknownKind}, unless {@code isKnown}
+     */
+    public static void checkKind(Object value, boolean isKnown) {
+        if (!isKnown) {
+            throw unknownKind(value);
+        }
+    }
 }

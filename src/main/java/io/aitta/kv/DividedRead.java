@@ -131,7 +131,8 @@ public final class DividedRead {
             return new DividedRead(
                     valuesOf(keys, key -> omitsBytes, slots),
                     table,
-                    (found, nowMillis) -> outcomeOf(Queries.serve(get, new ReadView(inOrder(keys, found), 0))));
+                    (found, nowMillis) ->
+                            outcomeOf(Queries.serve(get, new ReadView(inOrder(keys, found), 0), Queries::rethrow)));
         }
 
         int partition = slots.partitionOf(keys.get(0).toByteArray());

@@ -23,10 +23,16 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Serves reads on any replica. A Redis command runs as on the primary, but over a {@link ReadView}. */
+/**
+ * Serves reads on any replica. A Redis command runs as on the primary, but over a {@link ReadView}.
+ *
+ * <p>A bug in a command fails only that command: its reply is an error, and the argument {@code onBug} gets the exception, for
+ * the log. An {@link Invariant.Broken} is thrown instead, because the replica's data may be wrong.
+ */
 public final class Queries {
     private static final int BATCH_BYTES = 4 << 20;
 
@@ -59,18 +65,22 @@ public final class Queries {
      *
      * @param stored the key's row, expired or not
      */
-    public static GetOutcome serve(GetOperation get, Optional<StoredValue> stored, long nowMillis) {
+    public static GetOutcome serve(
+            GetOperation get, Optional<StoredValue> stored, long nowMillis, Consumer<RuntimeException> onBug) {
         Function<ByteString, Optional<StoredValue>> onlyKey = key -> {
             Invariant.check(key.equals(get.getKey()), "a read of one value reads another key");
             return stored;
         };
-        return serve(get, new ReadView(onlyKey, nowMillis), null);
+        return serve(get, new ReadView(onlyKey, nowMillis), null, onBug);
     }
 
     /** Serves a Redis read from values whose memory the caller has claimed. */
-    static GetOutcome serve(GetOperation get, ReadView values) {
+    static GetOutcome serve(GetOperation get, ReadView values, Consumer<RuntimeException> onBug) {
         return serve(
-                get, values, get.getMaxReplyBytes() > 0 ? new ReplyPacker(get.getMaxReplyBytes(), bytes -> {}) : null);
+                get,
+                values,
+                get.getMaxReplyBytes() > 0 ? new ReplyPacker(get.getMaxReplyBytes(), bytes -> {}) : null,
+                onBug);
     }
 
     /**
@@ -88,7 +98,8 @@ public final class Queries {
             long revision,
             long nowMillis,
             TimeLimit timeLimit,
-            WorkMemory memory) {
+            WorkMemory memory,
+            Consumer<RuntimeException> onBug) {
         if (get.hasRows()) {
             return GetOutcome.newBuilder()
                     .setRows(LockedRows.serve(get.getRows(), rows))
@@ -99,7 +110,7 @@ public final class Queries {
                     ? new ReplyPacker(get.getMaxReplyBytes(), claim::add)
                     : null;
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
-            return serve(get, new ReadView(metered, revision, nowMillis), packer);
+            return serve(get, new ReadView(metered, revision, nowMillis), packer, onBug);
         }
     }
 
@@ -112,10 +123,11 @@ public final class Queries {
         return new ReadView(rows, revision, nowMillis);
     }
 
-    private static GetOutcome serve(GetOperation get, KeySpace keys, @Nullable ReplyPacker packer) {
+    private static GetOutcome serve(
+            GetOperation get, KeySpace keys, @Nullable ReplyPacker packer, Consumer<RuntimeException> onBug) {
         var outcome = GetOutcome.newBuilder();
         if (get.hasRedis()) {
-            var reply = run(get.getRedis(), keys, packer);
+            var reply = run(get.getRedis(), keys, packer, onBug);
             outcome.setRedis(reply)
                     .setHits(keys.lookups().hits())
                     .setMisses(keys.lookups().misses());
@@ -130,7 +142,8 @@ public final class Queries {
         return outcome.build();
     }
 
-    private static RedisReply run(RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer) {
+    private static RedisReply run(
+            RedisRequest request, KeySpace keys, @Nullable ReplyPacker packer, Consumer<RuntimeException> onBug) {
         if (!DataCommands.isComplete(request)) {
             return Replies.error(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
         }
@@ -140,11 +153,16 @@ public final class Queries {
             return Replies.error(rejected.reason(), rejected.getMessage());
         } catch (MeteredRows.LimitExceeded exceeded) {
             return Replies.error(exceeded.reason, exceeded.getMessage());
-        } catch (RowReader.Failure | WrongPartition | KeyLocked | WorkMemory.Exhausted failure) {
+        } catch (RowReader.Failure | WrongPartition | KeyLocked | WorkMemory.Exhausted | Invariant.Broken failure) {
             throw failure;
         } catch (RuntimeException bug) {
-            // A bug in a command must not stop the replica. The node that received the command logs the error.
+            onBug.accept(bug);
             return Replies.error(ErrorReason.INTERNAL, "the command failed: " + bug);
         }
+    }
+
+    /** The {@code onBug} of a caller that serves a single request, and handles unexpected exceptions itself. */
+    static void rethrow(RuntimeException bug) {
+        throw bug;
     }
 }

@@ -89,8 +89,15 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
 
     private Trial.End read(GetOperation get, RowReader rows) {
         var limit = new TimeLimit(COMMAND_NANOS, nanos);
-        attempt(() ->
-                Queries.serve(get, rows, SlotRanges.of(applied), applied.getRevision(), nowMillis, limit, NO_MEMORY));
+        attempt(() -> Queries.serve(
+                get,
+                rows,
+                SlotRanges.of(applied),
+                applied.getRevision(),
+                nowMillis,
+                limit,
+                NO_MEMORY,
+                Queries::rethrow));
         return Trial.End.DEPENDENT;
     }
 

@@ -51,6 +51,9 @@ public final class WatermarkCheck {
 
         /** Whether the request has taken so long that others should go first. */
         boolean isSlow();
+
+        /** Gets the unexpected exception of a command, whose reply is an error. */
+        void onBug(RuntimeException bug);
     }
 
     private final Source source;
@@ -118,8 +121,8 @@ public final class WatermarkCheck {
             if (!isUnchanged(get.getKey(), row, nowMillis)) {
                 return false;
             }
-            add(withoutElements(
-                    Queries.serve(get, row.hasValue() ? Optional.of(row.getValue()) : Optional.empty(), nowMillis)));
+            add(withoutElements(Queries.serve(
+                    get, row.hasValue() ? Optional.of(row.getValue()) : Optional.empty(), nowMillis, source::onBug)));
         }
         return true;
     }

@@ -22,7 +22,13 @@ record MemorySource(MemoryState state, ApplyStateRecord applied, LockedKeys lock
                         applied.getRevision(),
                         atMillis,
                         unlimited,
-                        state.workMemory))
+                        state.workMemory,
+                        this::onBug))
                 .toList();
+    }
+
+    @Override
+    public void onBug(RuntimeException bug) {
+        throw bug;
     }
 }

@@ -203,7 +203,7 @@ public final class MemoryState implements RowReader {
             var row = Optional.ofNullable(get(RowLayout.value(get.getKey())))
                     .map(bytes -> parse(StoredValue.parser(), bytes));
             if (!Queries.needsChunks(get, row)) {
-                return Queries.serve(get, row, nowMillis);
+                return Queries.serve(get, row, nowMillis, Queries::rethrow);
             }
         }
         return Queries.serve(
@@ -213,7 +213,8 @@ public final class MemoryState implements RowReader {
                 applied.getRevision(),
                 nowMillis,
                 new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos),
-                workMemory);
+                workMemory,
+                Queries::rethrow);
     }
 
     public Optional<String> read(String key) {

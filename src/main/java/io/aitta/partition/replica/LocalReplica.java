@@ -123,7 +123,7 @@ public final class LocalReplica implements SnapshotSource {
         this.actor = actor;
         this.store = store;
         this.progress = new ReplicaProgress(id, store, resources.stalls(), node.changes);
-        this.reads = new ReadGate(self, id, store, progress, resources);
+        this.reads = new ReadGate(self, id, store, progress, resources, this::noteFailure);
         this.cachedEntries = resources.logCache().newTail();
         this.electionTicket = resources.elections().newTicket(id);
         this.changes = new ChangeLog(cachedEntries);
@@ -143,13 +143,13 @@ public final class LocalReplica implements SnapshotSource {
         return store;
     }
 
-    /** The first invariant that the log has broken. A restart of the log does not clear it: the data may be wrong. */
+    /** The first invariant that the log or a read has broken. A restart of the log does not clear it: the data may be wrong. */
     public Optional<String> brokenInvariant() {
         return Optional.ofNullable(brokenInvariant);
     }
 
-    /** Called only by the {@link Replica} actor. */
-    void noteLogFailure(Throwable failure) {
+    /** Remembers the failure if a broken invariant has caused it. Any thread may call it. */
+    void noteFailure(Throwable failure) {
         for (var cause : Throwables.getCausalChain(failure)) {
             if (cause instanceof Invariant.Broken && brokenInvariant == null) {
                 brokenInvariant = cause.getMessage();

@@ -1,6 +1,8 @@
 package io.aitta.partition.replica;
 
 import com.google.common.collect.Iterables;
+import io.aitta.common.Exceptions;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -23,6 +25,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
+import io.aitta.storage.rocksdb.ReadBugs;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.util.ArrayList;
@@ -81,10 +84,19 @@ public final class ReadGate {
     private final NodeClock clock;
     private final RequestWatch watch;
     private final LongAdder readsServed;
+    private final Consumer<Invariant.Broken> onBroken;
     private final StalenessTracker staleness = new StalenessTracker();
     private final Semaphore commands = new Semaphore(MAX_CONCURRENT_COMMANDS);
 
-    ReadGate(NodeId self, PartitionId id, ReplicaStore store, ReplicaProgress progress, NodeResources resources) {
+    /** @param onBroken is told, on the reading thread, of each invariant that a read breaks */
+    ReadGate(
+            NodeId self,
+            PartitionId id,
+            ReplicaStore store,
+            ReplicaProgress progress,
+            NodeResources resources,
+            Consumer<Invariant.Broken> onBroken) {
+        this.onBroken = onBroken;
         this.self = self;
         this.id = id;
         this.store = store;
@@ -246,6 +258,11 @@ public final class ReadGate {
                 return Optional.empty();
             }
             throw failure;
+        } catch (Invariant.Broken broken) {
+            // A read changes nothing, so a restart of the replica would repair nothing.
+            ReadBugs.log(id, broken);
+            onBroken.accept(broken);
+            throw new StoreException(Exceptions.messageOf(broken), broken);
         }
     }
 
@@ -349,6 +366,7 @@ public final class ReadGate {
         if (level instanceof ReadLevel.Live live) {
             return live.index() <= progress.appliedIndex() && hasApplied() && progress.getsNewEntries();
         }
+        Invariant.checkKind(level, level instanceof ReadLevel.Eventual || level instanceof ReadLevel.Strong);
         return level instanceof ReadLevel.Eventual eventual
                 && isMember()
                 && hasApplied()
@@ -409,6 +427,11 @@ public final class ReadGate {
             @Override
             public boolean isSlow() {
                 return clock.nanos() - begun >= TURN_NANOS;
+            }
+
+            @Override
+            public void onBug(RuntimeException bug) {
+                ReadBugs.log(id, bug);
             }
         };
     }

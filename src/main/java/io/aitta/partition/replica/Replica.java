@@ -472,7 +472,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     private Behavior<Command> onLogTerminated(Terminated terminated) {
         if (terminated instanceof ChildFailed failed) {
-            local.noteLogFailure(failed.getCause());
+            local.noteFailure(failed.getCause());
         }
         getContext().getSelf().tell(Signal.LOG_GONE);
         return this;

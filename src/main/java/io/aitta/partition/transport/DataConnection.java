@@ -197,7 +197,11 @@ final class DataConnection {
             var reading = opened;
             PeerConnections.start("aitta-data-in-" + node, () -> read(reading));
         } catch (IOException | RuntimeException | Error e) {
-            log.debug("The {} connection to node {} cannot be opened: {}", channel, node, e.toString());
+            if (e instanceof IOException) {
+                log.debug("The {} connection to node {} cannot be opened: {}", channel, node, e.toString());
+            } else {
+                log.warn("The {} connection to node {} cannot be opened", channel, node, e);
+            }
             PeerConnections.close(plain);
             lose(opened);
         }

@@ -38,20 +38,24 @@ final class CloseGuard {
      * @throws StoreException if the store is closed, or the disk fails
      */
     <T> T call(String doing, Action<T> action) {
+        return enter(doing, action, () -> {
+            throw new StoreException("the store in " + directory + " is closed");
+        });
+    }
+
+    private <T> T enter(String doing, Action<T> ifOpen, Action<T> ifClosed) {
+        StoreException failure;
         lock.readLock().lock();
         try {
-            if (closed) {
-                throw new StoreException("the store in " + directory + " is closed");
-            }
-            return action.run();
+            return (closed ? ifClosed : ifOpen).run();
         } catch (RocksDBException e) {
-            corruption.check("the store", e);
-            throw failure(directory, doing, e);
+            failure = failure(directory, doing, e);
         } catch (StoreException e) {
-            throw reported(e);
+            failure = e;
         } finally {
             lock.readLock().unlock();
         }
+        throw reported(failure);
     }
 
     /** Like {@link #call}, for a task without a result. */
@@ -67,9 +71,14 @@ final class CloseGuard {
         };
     }
 
-    /** Reports the failure if it indicates corruption, and returns it. */
+    /**
+     * Reports the failure if it indicates corruption, and returns it. Inside the guard, the report is left to the outermost
+     * call, whose action may first repeat the read.
+     */
     StoreException reported(StoreException failure) {
-        corruption.check("the store", failure);
+        if (lock.getReadHoldCount() == 0) {
+            corruption.check("the store", failure);
+        }
         return failure;
     }
 
@@ -78,14 +87,7 @@ final class CloseGuard {
      * done the cleanup.
      */
     void runIfOpen(String doing, Task task) {
-        lock.readLock().lock();
-        try {
-            if (!closed) {
-                run(doing, task);
-            }
-        } finally {
-            lock.readLock().unlock();
-        }
+        enter(doing, withoutResult(task), withoutResult(() -> {}));
     }
 
     /** Waits for calls in progress, rejects new ones, and runs {@code last} if the store was not closed before. */

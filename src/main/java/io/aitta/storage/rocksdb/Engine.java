@@ -427,7 +427,8 @@ final class Engine {
 
     /**
      * Frees the space of a key range whose rows are not needed any more. This removes files from the disk immediately.
-     * Unless the removal of the range was flushed before, a crash can bring back some of its rows.
+     * Unless the removal of the range was flushed before, a crash can bring back some of its rows. RocksDB's snapshots
+     * lose these rows too, so their readers go through {@link IntactRows}.
      */
     void reclaim(RowKeys.Range range) throws RocksDBException {
         renewableSnapshots.forEach(snapshot -> snapshot.keepFilesIfIn(range));

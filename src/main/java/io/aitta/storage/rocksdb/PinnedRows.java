@@ -2,10 +2,8 @@ package io.aitta.storage.rocksdb;
 
 import io.aitta.kv.rows.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 
 /**
@@ -23,35 +21,7 @@ record PinnedRows(
 
     @Override
     public RowReader rows() {
-        var rows = readers.get();
-        return new RowReader() {
-            @Override
-            public byte @Nullable [] get(byte[] key) {
-                byte[] row = rows.get(key);
-                requireIntact();
-                return row;
-            }
-
-            @Override
-            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-                boolean isStopped = rows.visit(from, to, reverse, visitor);
-                requireIntact();
-                return isStopped;
-            }
-
-            @Override
-            public Failure corrupt(String evidence) {
-                requireIntact();
-                return rows.corrupt(evidence);
-            }
-        };
-    }
-
-    /** RocksDB's snapshot does not protect rows whose files are removed. */
-    private void requireIntact() {
-        if (!isIntact()) {
-            throw new RowReader.Failure("the rows of the replica were replaced during a read", null);
-        }
+        return new IntactRows(readers.get(), intact);
     }
 
     @Override

@@ -28,6 +28,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.StampedLock;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
@@ -52,6 +54,7 @@ final class RocksReplica implements ReplicaStore {
     private final Engine engine;
     private final RowCache cache;
     private final CachedRows cached;
+    private final Consumer<RuntimeException> onBug;
     private final StampedLock rows = new StampedLock();
     private final AtomicReference<@Nullable StagedSnapshot> staging = new AtomicReference<>();
     private volatile ExpiryIndex expiry = new ExpiryIndex();
@@ -65,6 +68,7 @@ final class RocksReplica implements ReplicaStore {
         this.store = store;
         this.engine = cache.engine;
         this.cache = cache;
+        onBug = bug -> ReadBugs.log(partition, bug);
         cached = cache.add(partition, applyState);
     }
 
@@ -98,6 +102,7 @@ final class RocksReplica implements ReplicaStore {
 
             @Override
             public Failure corrupt(String evidence) {
+                requireNotDropped();
                 return cached.newest().corrupt(evidence);
             }
         };
@@ -229,16 +234,16 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public List<GetOutcome> get(List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
-        return withOptimisticRead("read keys", () -> {
+        return withOptimisticRead("read keys", isIntact -> {
             if (gets.size() > MAX_GETS_AT_ONCE || !Iterables.all(gets, Queries::needsOnlyValue)) {
-                return getOneByOne(gets, nowMillis, locked, onSnapshot);
+                return getOneByOne(gets, nowMillis, locked, onSnapshot, isIntact);
             }
             var rowKeys = new ArrayList<byte[]>(gets.size());
             var owned = SlotRanges.of(applyState());
             gets.forEach(get -> rowKeys.add(locked.check(WrongPartition.check(RowLayout.value(get.getKey()), owned))));
             var rows = cached.tryGet(rowKeys).orElse(null);
             if (rows == null) {
-                return getOneByOne(gets, nowMillis, locked, onSnapshot);
+                return getOneByOne(gets, nowMillis, locked, onSnapshot, isIntact);
             }
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             onSnapshot.run();
@@ -248,9 +253,9 @@ final class RocksReplica implements ReplicaStore {
                 if (Queries.needsChunks(gets.get(i), stored)) {
                     // The chunks must be from the same point in time as their header, so everything is read again from
                     // a snapshot.
-                    return getOneByOne(gets, nowMillis, locked, onSnapshot);
+                    return getOneByOne(gets, nowMillis, locked, onSnapshot, isIntact);
                 }
-                outcomes.add(Queries.serve(gets.get(i), stored, nowMillis));
+                outcomes.add(Queries.serve(gets.get(i), stored, nowMillis, onBug));
             }
             return outcomes;
         });
@@ -258,17 +263,15 @@ final class RocksReplica implements ReplicaStore {
 
     /**
      * Serves the reads that a multi-get cannot, such as those that need more than their key's row. They run one after
-     * the other, until their results exceed {@link Queries#maxBytes}. All rows are read as of one point in time. The
-     * RocksDB snapshot does not protect rows whose files are removed, but {@link #withOptimisticRead} then repeats the
-     * read.
+     * the other, until their results exceed {@link Queries#maxBytes}. All rows are read as of one point in time.
      */
     private List<GetOutcome> getOneByOne(
-            List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot) {
+            List<GetOperation> gets, long nowMillis, LockedKeys locked, Runnable onSnapshot, BooleanSupplier isIntact) {
         // Read the revision before taking the snapshot, so that the snapshot has all writes up to this revision.
         long revision = applyState().getRevision();
         return cached.atSnapshot(reader -> {
             onSnapshot.run();
-            var guarded = locked.guard(reader);
+            var guarded = locked.guard(new IntactRows(reader, isIntact));
             var outcomes = new ArrayList<GetOutcome>();
             for (long bytes = 0; outcomes.size() < gets.size() && bytes <= Queries.maxBytes(gets); ) {
                 var outcome = Queries.serve(
@@ -278,7 +281,8 @@ final class RocksReplica implements ReplicaStore {
                         revision,
                         nowMillis,
                         store.timeLimit(),
-                        store.workMemory());
+                        store.workMemory(),
+                        onBug);
                 outcomes.add(outcome);
                 bytes += outcome.hasValue() ? outcome.getValue().getValue().size() : outcome.getSerializedSize();
             }
@@ -442,21 +446,46 @@ final class RocksReplica implements ReplicaStore {
         }));
     }
 
-    private <T> T withOptimisticRead(String doing, CloseGuard.Action<T> action) {
+    @FunctionalInterface
+    private interface OptimisticRead<T> {
+        /** @param isIntact false once a split, a snapshot or a drop has begun since this attempt began */
+        T attempt(BooleanSupplier isIntact) throws RocksDBException;
+    }
+
+    /**
+     * Runs a read without a lock. If rows were taken away meanwhile, neither the read's result nor its failure counts, and the
+     * read is repeated. A read that finds corrupt data is repeated once too, so that a fresh read confirms the corruption before
+     * the guard reports it.
+     */
+    private <T> T withOptimisticRead(String doing, OptimisticRead<T> read) {
         return engine.guard().call(doing, () -> {
+            boolean suspectsCorruption = false;
             while (true) {
-                long stamp = rows.tryOptimisticRead();
-                if (stamp == 0) {
-                    // Waits for the writer, but keeps no lock: a slow read must not hold up the next split.
-                    stamp = rows.tryConvertToOptimisticRead(rows.readLock());
-                }
+                long stamp = awaitStamp();
                 requireNotDropped();
-                T result = action.run();
-                if (rows.validate(stamp)) {
-                    return result;
+                try {
+                    T result = read.attempt(() -> rows.validate(stamp));
+                    if (rows.validate(stamp)) {
+                        return result;
+                    }
+                } catch (RowReader.NotCached cold) {
+                    throw cold;
+                } catch (RowReader.Failure | RocksDBException failure) {
+                    if (rows.validate(stamp)) {
+                        if (suspectsCorruption || Corruption.evidenceIn(failure).isEmpty()) {
+                            throw failure;
+                        }
+                        suspectsCorruption = true;
+                    }
                 }
             }
         });
+    }
+
+    /** Waits for a writer, but keeps no lock: a slow read must not hold up the next split. */
+    private long awaitStamp() {
+        long stamp = rows.tryOptimisticRead();
+        return stamp != 0 ? stamp : rows.tryConvertToOptimisticRead(rows.readLock());
     }
 
     boolean isDropped() {

@@ -3,9 +3,12 @@ package io.aitta.partition.replica;
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.common.Invariant;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.storage.rocksdb.StoreException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -147,5 +150,18 @@ class ReadGateTest {
         FakeReplicas.publish(replica, Statuses.cutOff(1));
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL))
                 .isPresent();
+    }
+
+    @Test
+    void anInvariantThatAReadBreaksFailsTheReadAndIsReportedForTheReplica() {
+        var store = new FakeStore();
+        store.reach(1);
+        store.afterSnapshot = () -> Invariant.check(false, "a rank is negative");
+        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(clock));
+
+        assertThatThrownBy(() -> replica.reads().read(FakeStore.gets("a"), new ReadLevel.Session(0)))
+                .isInstanceOf(StoreException.class)
+                .hasCauseInstanceOf(Invariant.Broken.class);
+        assertThat(replica.brokenInvariant()).hasValue("invariant broken: a rank is negative");
     }
 }

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@link #beginApplying} precedes the change of the store. So {@link #newestIndex}, called after a read, covers
  *       all that the read has seen.
  *   <li>The log publishes, and then asks {@link #requestsWait}. The {@link Replica} actor sets that flag, and then reads
- *       the status. So at least one of them sees the other's write, and no read waits for progress that it has missed.
+ *       the status. So at least one of them sees the other's write, and no request waits for progress that it has missed.
  * </ol>
  */
 public final class ReplicaProgress {
@@ -149,6 +149,13 @@ public final class ReplicaProgress {
     void awaitSnapshot() {
         awaitsSnapshot = true;
         notifyListeners();
+    }
+
+    /** Says whether requests wait, and then returns {@link #raft}: the {@link Replica} actor's half of rule 3. */
+    @Nullable
+    Status statusFor(boolean hasWaitingRequests) {
+        requestsWait = hasWaitingRequests;
+        return raft();
     }
 
     void setRequestsWait(boolean requestsWait) {

@@ -137,8 +137,11 @@ final class WaitingRequests {
             }
         }
         switch (delay.resumer()) {
-            // handleWaiting() asks the log to report its progress, and starts the tick.
-            case LOG_PROGRESS -> {}
+            // handleWaiting() has asked the log to report its progress, and starts the tick.
+            case LOG_PROGRESS ->
+                Invariant.check(
+                        proposing != null || local.progress().requestsWait(),
+                        "a write waits for progress that the log will not report");
             // The responses to the lease request also carry the clocks of the other nodes.
             case LEASE_RENEWAL -> renewLease();
             case TIMER -> scheduleNextBatch();
@@ -256,8 +259,6 @@ final class WaitingRequests {
     void onRead(Read read) {
         reads.onRead(read);
         if (!reads.isEmpty()) {
-            // Set before the reads are tried, so that the log reports progress from then on.
-            local.progress().setRequestsWait(true);
             handleWaiting();
         }
     }
@@ -296,8 +297,8 @@ final class WaitingRequests {
             chargeWrites();
             return;
         }
+        var status = local.progress().statusFor(waitsForLog());
         reads.serveSessions();
-        var status = local.status().orElse(null);
         var stall = local.resources().stalls().stall();
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
@@ -312,10 +313,15 @@ final class WaitingRequests {
         }
         local.gauges().setQueuedWrites(writes.count());
         chargeWrites();
-        local.progress().setRequestsWait(!reads.isEmpty() || !writes.isEmpty() && proposing == null);
+        local.progress().setRequestsWait(waitsForLog());
         if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
             timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_TIMEOUT : TICK);
         }
+    }
+
+    /** While a batch is being proposed, the log's response to that batch resumes the writes. */
+    private boolean waitsForLog() {
+        return !reads.isEmpty() || !writes.isEmpty() && proposing == null;
     }
 
     private void handleWaiting(Status status, boolean ticked) {

@@ -5,6 +5,7 @@ import com.google.common.collect.Comparators;
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
 import io.aitta.backup.LogBatch.Stream;
 import io.aitta.client.AittaException;
+import io.aitta.common.Invariant;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.BackupEnd;
@@ -261,6 +262,8 @@ final class PartitionPoller implements AutoCloseable {
                         read.headIndex());
             }
             // If the table was dropped and created again, the next topology shows it.
+            Invariant.checkKind(
+                    outcome, outcome instanceof BinlogCursor.Lost || outcome instanceof BinlogCursor.TableReplaced);
             return outcome instanceof BinlogCursor.Lost ? new Lost() : new Failed();
         } catch (AittaException e) {
             if (e.reason() == ErrorReason.DEADLINE_EXCEEDED) {

@@ -228,6 +228,9 @@ final class ShippingRound {
             hasMore = true;
         } else if (outcome == null) {
             hasMore = true;
+        } else {
+            Invariant.checkKind(
+                    outcome, outcome instanceof PartitionPoller.Lost || outcome instanceof PartitionPoller.Failed);
         }
         setCompleteUntil(id, until);
     }

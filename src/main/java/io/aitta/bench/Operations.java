@@ -6,6 +6,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.aitta.common.Invariant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -159,6 +160,7 @@ final class Operations {
         if (outcome instanceof ReadOutcome.Failed failed) {
             throw failed.error();
         }
+        Invariant.checkKind(outcome, outcome instanceof ReadOutcome.Found || outcome instanceof ReadOutcome.Missing);
         return outcome instanceof ReadOutcome.Found found ? Optional.of(found.value()) : Optional.empty();
     }
 

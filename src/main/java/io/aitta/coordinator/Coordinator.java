@@ -206,6 +206,8 @@ public final class Coordinator {
         } else if (response.request() instanceof TurnMessage.SendStep step) {
             participants.onFailure(step, ((TurnMessage.Failed) response).why(), nanos());
         } else if (turn != null) {
+            Invariant.checkKind(
+                    response, response instanceof TurnMessage.RowsRead || response instanceof TurnMessage.Failed);
             var found = response instanceof TurnMessage.RowsRead read ? read.rows() : null;
             turn.onRead((TurnMessage.ReadRows) response.request(), found);
         }
@@ -256,6 +258,8 @@ public final class Coordinator {
             evaluated.turn.close();
         } else if (state instanceof Committing committing) {
             committing.turn.close();
+        } else {
+            Invariant.checkKind(state, state instanceof Idle);
         }
         if (sessions != null) {
             sessions.close();

@@ -148,6 +148,8 @@ final class Turn {
                 rows.reportOutages();
                 state = onVerdict(waiting.attempts, verdict);
             });
+        } else {
+            Invariant.checkKind(state, state instanceof Fetching || state instanceof Complete);
         }
         while (state instanceof Fetching fetching) {
             var attempts = fetching.attempts;

@@ -2,6 +2,7 @@ package io.aitta.inspect;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.common.Invariant;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -70,6 +71,8 @@ public record EntryDump(String partition, long row, long index, long term, Strin
         } else if (entry.command() instanceof Command.ChangeMembership change) {
             kind = "membership";
             what = List.of(change.membership().toString());
+        } else {
+            Invariant.checkKind(entry.command(), entry.command() instanceof Command.Noop);
         }
         return new EntryDump(partition, row, entry.index().value(), entry.term().value(), kind, what);
     }

@@ -126,6 +126,7 @@ final class ExpiryDebt {
         }
         removalLoads = 0;
         if (!(execution instanceof Execution.Ran ran)) {
+            Invariant.checkKind(execution, execution instanceof Execution.Failed);
             // A removal that fails must not block the writers for ever.
             owedRemovals = 0;
             return;

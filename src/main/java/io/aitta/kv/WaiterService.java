@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.Expiry;
@@ -236,6 +237,7 @@ final class WaiterService {
             return deliverIfItFits(waiter, failed.rejection(), entry);
         }
         if (!(execution instanceof Execution.Ran ran)) {
+            Invariant.checkKind(execution, execution instanceof Delayed);
             deliver(waiter, TRY_AGAIN, entry);
             return true;
         }

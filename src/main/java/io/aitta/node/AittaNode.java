@@ -2,6 +2,7 @@ package io.aitta.node;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.HostPort;
+import io.aitta.common.Invariant;
 import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.Directories;
@@ -117,6 +118,7 @@ public final class AittaNode implements AutoCloseable {
                 log.warn("This node starts again, because {}", restart.why());
                 node = Node.start(settings, directory, restart.preparation());
             } else {
+                Invariant.checkKind(end, end instanceof Lifecycle.End.Removed);
                 log.warn("This node was removed from the cluster. It sets its data aside, and joins as a new node");
                 NodeStorage.reset(directory);
                 node = Node.start(settings, directory);

@@ -1,5 +1,6 @@
 package io.aitta.node;
 
+import io.aitta.common.Invariant;
 import io.aitta.health.Fault;
 import io.aitta.internals.SilentShutdown;
 import io.aitta.partition.replica.host.CriticalActors;
@@ -172,12 +173,14 @@ final class Lifecycle implements AutoCloseable {
     }
 
     private End exitReason() {
-        if (state.get() instanceof State.Aborted) {
+        var now = state.get();
+        if (now instanceof State.Aborted) {
             return new End.Stopped();
         }
-        if (state.get() instanceof State.Leaving leaving) {
+        if (now instanceof State.Leaving leaving) {
             return leaving.how();
         }
+        Invariant.checkKind(now, now instanceof State.Running || now instanceof State.ShutDownByPekko);
         var reason = CoordinatedShutdown.get(system).getShutdownReason();
         return reason.orElse(null) instanceof CriticalActors.Failed failed
                 ? new End.Restart("its actor " + failed.actor() + " has failed; the log shows the error")

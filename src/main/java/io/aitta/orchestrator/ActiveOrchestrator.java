@@ -2,6 +2,7 @@ package io.aitta.orchestrator;
 
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -286,6 +287,7 @@ final class ActiveOrchestrator extends Phase {
         } else if (decision instanceof Decision.Changed changed) {
             write(begun, changed);
         } else {
+            Invariant.checkKind(decision, decision instanceof Decision.Unchanged);
             finish(begun, false);
         }
     }
@@ -306,6 +308,8 @@ final class ActiveOrchestrator extends Phase {
                 reject(begun, new Rejection(ErrorReason.BAD_PARTITIONS, message));
             } else if (begun instanceof Work.Reconcile) {
                 reconciler.written(false);
+            } else {
+                Invariant.checkKind(begun, begun instanceof Work.Register || begun instanceof Work.Report);
             }
             // Registrations and reports of primaries need no response: the nodes repeat them.
             return;
@@ -377,6 +381,8 @@ final class ActiveOrchestrator extends Phase {
             } else if (!hadResponded) {
                 admin.waiting().respond(new OrchestratorReply.Unknown("its epoch is no longer in the history"));
             }
+        } else {
+            Invariant.checkKind(result, result instanceof Resolved.Dropped);
         }
     }
 
@@ -397,6 +403,8 @@ final class ActiveOrchestrator extends Phase {
             reconciler.written(changed);
         } else if (done instanceof Work.Admin admin) {
             respond(admin.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
+        } else {
+            Invariant.checkKind(done, done instanceof Work.Report);
         }
     }
 
@@ -405,6 +413,8 @@ final class ActiveOrchestrator extends Phase {
             SharedState.reject(register.hello(), rejection.reason(), rejection.message());
         } else if (rejected instanceof Work.Admin admin) {
             reject(admin.waiting(), OrchestratorReply.Rejected.of(rejection));
+        } else {
+            Invariant.checkKind(rejected, rejected instanceof Work.Report || rejected instanceof Work.Reconcile);
         }
     }
 

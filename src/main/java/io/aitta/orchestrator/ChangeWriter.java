@@ -1,5 +1,6 @@
 package io.aitta.orchestrator;
 
+import io.aitta.common.Invariant;
 import io.aitta.orchestrator.MetaStore.Resolved;
 import io.aitta.orchestrator.MetaStore.Written;
 import io.aitta.orchestrator.Orchestrator.SharedState;
@@ -91,6 +92,8 @@ final class ChangeWriter {
         if (written instanceof Written.Unknown unknown) {
             isUndecided = true;
             obstacle = unknown.message();
+        } else {
+            Invariant.checkKind(written, written instanceof Written.HeadMoved);
         }
         shared.pipeToSelf(shared.meta.resolve(pending.change()), OrchestratorMessage.ResolveFinished::new);
         return UNDECIDED;

@@ -324,7 +324,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         } else if (action instanceof JoinerAction.Exit exit) {
             exit(exit);
         } else {
-            throw Invariant.broken("an unknown action: %s", action);
+            throw Invariant.unknownKind(action);
         }
     }
 
@@ -344,7 +344,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                             merge.address());
             listener.mustRestart();
         } else {
-            throw Invariant.broken("an unknown exit: %s", exit);
+            throw Invariant.unknownKind(exit);
         }
     }
 

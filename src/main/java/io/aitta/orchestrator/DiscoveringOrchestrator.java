@@ -1,5 +1,6 @@
 package io.aitta.orchestrator;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.Orchestrator.Phase;
 import io.aitta.orchestrator.Orchestrator.SharedState;
@@ -86,6 +87,9 @@ final class DiscoveringOrchestrator extends Phase {
                             cluster.metaMembers());
             return new LoadingOrchestrator(shared, cluster);
         }
+        Invariant.checkKind(
+                verdict,
+                verdict instanceof Bootstrap.Verdict.Wait || verdict instanceof Bootstrap.Verdict.CreateCluster);
         return this;
     }
 }

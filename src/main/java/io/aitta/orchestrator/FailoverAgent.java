@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.config.CborMessage;
@@ -130,6 +131,8 @@ public final class FailoverAgent {
             } else if (message instanceof Adopt adopt) {
                 adopt(TopologyCodec.decode(adopt.topology().toByteArray()));
                 adopt.replyTo().tell(new Adopted(successorId));
+            } else {
+                throw Invariant.unknownKind(message);
             }
             return Behaviors.same();
         });

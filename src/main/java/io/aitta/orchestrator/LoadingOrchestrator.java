@@ -1,5 +1,6 @@
 package io.aitta.orchestrator;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.MetaStore.Loaded;
 import io.aitta.orchestrator.MetaStore.Written;
@@ -132,6 +133,7 @@ final class LoadingOrchestrator extends Phase {
         if (loaded instanceof Loaded.Failed failed) {
             return retryLater("_meta cannot be read (" + failed.message() + ")");
         }
+        Invariant.checkKind(loaded, loaded instanceof Loaded.Absent);
         Topology own = shared.view.current();
         if (own.clusterId().equals(cluster.clusterId())
                 && !own.formerClusterIds().isEmpty()) {

@@ -80,6 +80,9 @@ public final class PersistentState {
             log.mergeOldSpans();
         } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
             install(installed);
+        } else {
+            Invariant.checkKind(
+                    event, event instanceof BinlogEvent.HistoryTrimmed || event instanceof BinlogEvent.HistoryFetched);
         }
         return this;
     }

@@ -121,6 +121,11 @@ final class PrimaryRole {
         } else if (change instanceof Input.Change.Remove && node.equals(raft.self)) {
             ready.decline(Effect.Reason.IS_PRIMARY, node + " is the primary: transfer the role first");
         } else {
+            Invariant.checkKind(
+                    change,
+                    change instanceof Input.Change.AddLearner
+                            || change instanceof Input.Change.Promote
+                            || change instanceof Input.Change.Remove);
             var changed = change instanceof Input.Change.AddLearner
                     ? old.withLearner(node)
                     : change instanceof Input.Change.Promote ? old.promoted(node) : old.without(node);

@@ -178,6 +178,8 @@ public final class RaftNode {
             snapshotReady(snapshot, ready, nowNanos);
         } else if (input instanceof Input.StoreFlushed flushed) {
             storeFlushed(flushed, ready);
+        } else {
+            Invariant.checkKind(input, input instanceof Input.SnapshotFailed);
         }
         persisting = !ready.events().isEmpty();
         return ready;
@@ -329,6 +331,8 @@ public final class RaftNode {
             election.onTransferNow(from, transfer, ready, now);
         } else if (message instanceof PeerMessage.Resigned resigned) {
             election.onResigned(from, resigned, now);
+        } else {
+            throw Invariant.unknownKind(message);
         }
     }
 

@@ -2,6 +2,7 @@ package io.aitta.api.pubsub;
 
 import io.aitta.api.ApiException;
 import io.aitta.common.HeapShare;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.host.CriticalActors;
@@ -331,8 +332,10 @@ public final class Broadcaster {
             } else if (command instanceof CheckState) {
                 checkState();
                 timers.startSingleTimer(command, STATE_INTERVAL);
-            } else {
+            } else if (command == Signal.TIMEOUT) {
                 awaited.clear();
+            } else {
+                throw Invariant.unknownKind(command);
             }
             if (command instanceof Signal) {
                 owesBatch |= behind.stream().anyMatch(node -> isAwaited(node) && !awaited.contains(node));

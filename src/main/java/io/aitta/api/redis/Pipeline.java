@@ -14,6 +14,7 @@ import io.aitta.api.redis.resp.Errors;
 import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.common.Feature;
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.RedisException;
@@ -222,6 +223,8 @@ final class Pipeline {
                 client.beginWrite();
             }
             await(run, () -> waiter.block(run));
+        } else {
+            throw Invariant.unknownKind(plan);
         }
     }
 

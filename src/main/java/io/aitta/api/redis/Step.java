@@ -8,6 +8,7 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.push.LogPosition;
 import io.aitta.api.redis.resp.Errors;
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
@@ -195,6 +196,8 @@ public final class Step {
             error = ApiException.of(rejection);
         } else if (reply instanceof WriteReply.Unknown unknown) {
             error = ApiException.outcomeUnknown(unknown.message(), false);
+        } else {
+            Invariant.checkKind(reply, reply instanceof WriteReply.Ordered);
         }
     }
 

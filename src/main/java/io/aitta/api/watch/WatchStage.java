@@ -7,6 +7,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.Routing;
 import io.aitta.api.watch.WatchService.Watched;
+import io.aitta.common.Invariant;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
@@ -198,6 +199,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 watches.clear();
             } else if (arrival.reply() instanceof Response.Changed changed) {
                 onChanges(watch, changed.changes());
+            } else {
+                throw Invariant.unknownKind(arrival.reply());
             }
         }
 

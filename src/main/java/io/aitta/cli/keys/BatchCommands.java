@@ -12,6 +12,7 @@ import io.aitta.client.DeleteOutcome;
 import io.aitta.client.DeleteResult;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.WriteOutcome;
+import io.aitta.common.Invariant;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -171,9 +172,11 @@ final class BatchCommands {
                     report.line(key, "\t", Values.encode(found.value().bytes(), hex));
                 } else if (outcomes.get(i) instanceof ReadOutcome.Failed failed) {
                     report.failedLine(key, failed.error());
-                } else {
+                } else if (outcomes.get(i) instanceof ReadOutcome.Missing) {
                     report.add(key, false).put("found", false);
                     report.line(key, " (not found)", ByteString.EMPTY);
+                } else {
+                    throw Invariant.unknownKind(outcomes.get(i));
                 }
             }
             return report.print("");

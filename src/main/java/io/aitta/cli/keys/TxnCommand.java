@@ -12,6 +12,7 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.Transaction;
 import io.aitta.client.TransactionResult;
 import io.aitta.client.VersionedValue;
+import io.aitta.common.Invariant;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -160,6 +161,12 @@ final class TxnCommand extends CliCommand {
             json.put("value", incremented.value()).put("version", incremented.version());
             return Optional.of(Values.utf8(Long.toString(incremented.value())));
         }
+        Invariant.checkKind(
+                step,
+                step instanceof TransactionResult.Step.Set
+                        || step instanceof TransactionResult.Step.Deleted
+                        || step instanceof TransactionResult.Step.Expired
+                        || step instanceof TransactionResult.Step.Persisted);
         // All other results report whether the key existed. Only a set succeeds on a missing key.
         json.setAll(Json.of((Record) step));
         boolean done = step instanceof TransactionResult.Step.Set

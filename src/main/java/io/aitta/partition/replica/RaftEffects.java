@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.raft.Command;
@@ -87,6 +88,8 @@ final class RaftEffects {
                             id,
                             lost.lastIndex(),
                             lost.acknowledged());
+        } else {
+            throw Invariant.unknownKind(effect);
         }
     }
 

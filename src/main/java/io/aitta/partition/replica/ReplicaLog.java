@@ -285,6 +285,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
             context.pipeToSelf(
                     local.resources().sharedFlush().request(replicaContext.store(), context.getSystem()),
                     (done, failure) -> new SnapshotFlushed(failure));
+        } else {
+            Invariant.checkKind(step, step instanceof LogStep.Done);
         }
         return Effect().none();
     }

@@ -133,6 +133,9 @@ final class RunningLog {
             var ready = raft.decide(inputOf(command), local.nowNanos());
             return driver.carryOut(ready, this::publishLaggingPeers);
         }
+        Invariant.checkKind(
+                command,
+                command instanceof Decide || command instanceof ReceiveEntries || command instanceof ReadFailed);
         return driver.decide(inputOf(command));
     }
 
@@ -154,7 +157,7 @@ final class RunningLog {
             context.getLog().warn("Reading the binlog of {} from entry {} failed", id, failed.from(), failed.cause());
             return new Input.LogRead(failed.peer(), List.of());
         }
-        throw Invariant.broken("a running log gets the command %s", command);
+        throw Invariant.unknownKind(command);
     }
 
     /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
@@ -258,7 +261,7 @@ final class RunningLog {
         if (adminCommand instanceof ReplicaCommand.Recover recover) {
             return new Input.Recover(recover.term());
         }
-        throw new IllegalArgumentException("no input: " + adminCommand);
+        throw Invariant.unknownKind(adminCommand);
     }
 
     /** Takes a checkpoint, and trims the Raft log and the history as {@code BinlogRetention} has planned. */

@@ -241,6 +241,7 @@ final class Lane {
                 onSessionLost(batch, ((WriteReply.Done) first).decode());
             }
         } else {
+            Invariant.checkKind(first, first instanceof WriteReply.Done || first instanceof WriteReply.Ordered);
             batch.onOutcomes(replies);
             advance();
         }

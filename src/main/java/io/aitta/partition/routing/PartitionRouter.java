@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Exceptions;
 import io.aitta.common.HeapShare;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
@@ -615,6 +616,8 @@ public final class PartitionRouter implements PartitionAccess {
             lanes.loaded(loaded.partition(), loaded.connection());
         } else if (response instanceof Replica.Settled settled) {
             onFailure(waiting.remove(settled.correlation()), settled.response());
+        } else {
+            throw Invariant.unknownKind(response);
         }
     }
 

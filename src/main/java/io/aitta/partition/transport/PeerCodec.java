@@ -1,6 +1,7 @@
 package io.aitta.partition.transport;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
@@ -186,6 +187,8 @@ public final class PeerCodec {
             record.setTransferNow(TransferNow.getDefaultInstance());
         } else if (message instanceof PeerMessage.Resigned) {
             record.setResigned(Resigned.getDefaultInstance());
+        } else {
+            throw Invariant.unknownKind(message);
         }
         return record.build();
     }

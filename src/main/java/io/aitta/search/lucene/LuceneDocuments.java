@@ -1,6 +1,7 @@
 package io.aitta.search.lucene;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.config.Directories;
 import io.aitta.kv.Queries;
@@ -133,6 +134,7 @@ public final class LuceneDocuments implements Documents {
                 noteExpiry(DocumentMapper.expiresAt(header));
                 write(writes -> writes.update(key, header, values, claim.bytes()));
             } else {
+                Invariant.checkKind(source, source instanceof Source.Absent || source instanceof Source.Invalid);
                 write(writes -> writes.delete(key));
             }
             forgetInvalid(KeySpan.ofKey(key));

@@ -4,6 +4,7 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.proto.record.v1.Appended;
 import io.aitta.proto.record.v1.BallotCast;
@@ -78,6 +79,8 @@ public final class BinlogCodec {
         } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
             record.setHistoryTrimmed(
                     HistoryTrimmed.newBuilder().setToIndex(trimmed.to().value()).setNowMillis(trimmed.nowMillis()));
+        } else {
+            throw Invariant.unknownKind(event);
         }
         return withChecksum(record.build());
     }
@@ -242,6 +245,7 @@ public final class BinlogCodec {
             } else if (entry.command() instanceof Command.ChangeMembership change) {
                 record.setMembership(encode(change.membership()));
             } else {
+                Invariant.checkKind(entry.command(), entry.command() instanceof Command.Noop);
                 record.setNoop(true);
             }
             records.add(record.build());

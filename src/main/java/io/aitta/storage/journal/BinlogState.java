@@ -62,6 +62,13 @@ public final class BinlogState {
             long to = trimmed.to().value();
             long base = durable.log().base().value();
             Invariant.check(to <= base, "the history is trimmed to entry %d, but the log begins after %d", to, base);
+        } else {
+            Invariant.checkKind(
+                    event,
+                    event instanceof BinlogEvent.WithEntries
+                            || event instanceof BinlogEvent.BallotCast
+                            || event instanceof BinlogEvent.VoteLost
+                            || event instanceof BinlogEvent.Bootstrapped);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.storage.journal;
 
+import io.aitta.common.Invariant;
 import io.aitta.proto.record.v1.DurableState;
 import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.raft.BinlogEvent;
@@ -212,6 +213,14 @@ public final class History {
                 removedMillis = chunks.pollFirstEntry().getValue().getSeenMillis();
             }
             sizeNextChunk();
+        } else {
+            Invariant.checkKind(
+                    event,
+                    event instanceof BinlogEvent.SnapshotInstalled
+                            || event instanceof BinlogEvent.BallotCast
+                            || event instanceof BinlogEvent.VoteLost
+                            || event instanceof BinlogEvent.Bootstrapped
+                            || event instanceof BinlogEvent.CheckpointTaken);
         }
     }
 

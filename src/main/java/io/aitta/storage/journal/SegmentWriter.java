@@ -264,6 +264,7 @@ final class SegmentWriter implements AutoCloseable {
         if (state instanceof Writing) {
             LOG.error("Writing to the journal failed; nothing is acknowledged until it is repaired", failure);
         } else {
+            Invariant.checkKind(state, state instanceof Failed);
             LOG.error("The journal still cannot be written: {}", failure.toString());
         }
         return new Failed(failure, System.nanoTime() + settings.reopenDelay().toNanos());

@@ -321,6 +321,8 @@ public final class Joiner {
             attempt(new JoinerAction.Join(running.address()), why, situation.now());
         } else if (step instanceof Step.Reject reject) {
             exit(new JoinerAction.Stop(reject.message()));
+        } else {
+            throw Invariant.unknownKind(step);
         }
     }
 

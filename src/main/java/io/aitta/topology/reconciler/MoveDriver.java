@@ -3,6 +3,7 @@ package io.aitta.topology.reconciler;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.raft.LogIndex;
 import io.aitta.topology.Epoch;
@@ -174,6 +175,8 @@ final class MoveDriver {
             if (!isTargetDown) {
                 now.submit(tell.command());
             }
+        } else {
+            Invariant.checkKind(next, next instanceof MoveSteps.Next.Wait);
         }
         slowDown(move, report, now);
     }

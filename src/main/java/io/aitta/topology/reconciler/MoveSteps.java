@@ -3,6 +3,7 @@ package io.aitta.topology.reconciler;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static java.util.Objects.requireNonNull;
 
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.raft.GroupStatus;
 import io.aitta.raft.LogIndex;
@@ -261,6 +262,8 @@ public final class MoveSteps {
             // Release 0.3.0 may send the command to several survivors. Each would become a group of its own.
             return partition.recovering() && partition.voters().equals(List.of(recover.primary()));
         }
+        Invariant.checkKind(
+                command, command instanceof ReplicaCommand.Transfer || command instanceof ReplicaCommand.SlowDown);
         return true;
     }
 

@@ -3,6 +3,7 @@ package io.aitta.transfer.redis;
 import com.google.common.collect.Lists;
 import com.google.common.collect.Maps;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.codec.RedisEdits;
@@ -54,6 +55,8 @@ final class ChangeApplier implements TableFollower.Copy {
             outcome = cursor.read(() -> progress.next(stream), events -> changes.addAll(events.getEventsList()));
         }
         if (!(outcome instanceof BinlogCursor.Advanced read)) {
+            Invariant.checkKind(
+                    outcome, outcome instanceof BinlogCursor.Lost || outcome instanceof BinlogCursor.TableReplaced);
             throw outcome instanceof BinlogCursor.Lost lost ? changesLost(partition, lost) : table.replaced();
         }
         return new TableFollower.Read(partition, read, changes);

@@ -9,6 +9,7 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanOptions;
+import io.aitta.common.Invariant;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ErrorReason;
@@ -84,6 +85,7 @@ record ComparedTable(AittaTable table) {
             var expiry = execute("PEXPIRETIME", key);
             return () -> value.build(expiry.await().getInteger());
         }
+        Invariant.checkKind(string, string instanceof ReadOutcome.Failed);
         var type = execute("TYPE", key);
         var expiry = execute("PEXPIRETIME", key);
         return () -> {

@@ -1,12 +1,14 @@
 package io.aitta.api.redis.push;
 
 import io.aitta.api.Tasks;
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.binlog.ChangeLog.Changes;
 import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
@@ -142,6 +144,7 @@ final class PartitionFeed {
             } else if (reply instanceof ChangesReply.Kept) {
                 onGap.run();
             } else {
+                Invariant.checkKind(reply, reply instanceof Rejection);
                 tasks.after(RETRY_DELAY, () -> startAfter(after));
             }
         });
@@ -160,6 +163,7 @@ final class PartitionFeed {
         } else if (response instanceof Response.Kept) {
             onGap.run();
         } else {
+            Invariant.checkKind(response, response instanceof Response.Rejected);
             tasks.after(RETRY_DELAY, () -> startAfter(after));
         }
     }

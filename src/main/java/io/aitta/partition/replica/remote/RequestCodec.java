@@ -2,6 +2,7 @@ package io.aitta.partition.replica.remote;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.Invariant;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
@@ -74,6 +75,8 @@ public final class RequestCodec {
             read.setMaxStalenessMillis(eventual.maxStalenessMillis());
         } else if (level instanceof ReadLevel.Live live) {
             read.setLiveIndex(live.index());
+        } else {
+            Invariant.checkKind(level, level instanceof ReadLevel.Strong);
         }
         return read;
     }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.common.Backoff;
 import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
+import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.flow.WritePacer;
@@ -274,6 +275,8 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
             return onHistory(history.event());
         }
         pace(-limits.chunkBytes());
+        Invariant.checkKind(
+                reply, reply instanceof SnapshotServer.RetryLater || reply instanceof SnapshotServer.Skipped);
         return reply instanceof SnapshotServer.RetryLater rejection ? onSourceLost(rejection.reason()) : this;
     }
 

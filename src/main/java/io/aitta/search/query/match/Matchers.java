@@ -1,5 +1,6 @@
 package io.aitta.search.query.match;
 
+import io.aitta.common.Invariant;
 import io.aitta.search.fields.IndexView;
 import io.aitta.search.fields.QueryBudget;
 import io.aitta.search.query.match.Vocabulary.Alternatives;
@@ -128,6 +129,15 @@ final class Matchers {
             return doc -> !child.matches(doc);
         }
         var filter = filter(node, segment, isCertain);
+        Invariant.checkKind(
+                node,
+                node instanceof Node.Not
+                        || node instanceof Node.Nearest
+                        || node instanceof Node.VectorRange
+                        || node instanceof Node.Circle
+                        || node instanceof Node.Constant
+                        || node instanceof Node.Range
+                        || node instanceof Node.Missing);
         boolean isRange = node instanceof Node.Range || node instanceof Node.Circle;
         return node == Node.Constant.ALL || (isRange && function != Scorer.BM25STD) ? asOneTerm(filter) : filter;
     }

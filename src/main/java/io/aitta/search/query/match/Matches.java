@@ -84,6 +84,17 @@ public final class Matches {
             visit(preferred.child(), visitor);
         } else if (node instanceof Node.Weighted weighted) {
             visit(weighted.child(), visitor);
+        } else {
+            Invariant.checkKind(
+                    node,
+                    node instanceof Node.Nearest
+                            || node instanceof Node.VectorRange
+                            || node instanceof Node.Tag
+                            || node instanceof Node.Word
+                            || node instanceof Node.Circle
+                            || node instanceof Node.Constant
+                            || node instanceof Node.Range
+                            || node instanceof Node.Missing);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.search.query.match;
 
+import io.aitta.common.Invariant;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.search.fields.Fields;
 import io.aitta.search.fields.QueryBudget;
@@ -89,6 +90,8 @@ final class Translator {
         } else if (node instanceof Node.VectorRange range) {
             return vectorRange(range);
         }
+        Invariant.checkKind(
+                node, node instanceof Node.Constant || node instanceof Node.Preferred || node instanceof Node.Nearest);
         return node == Node.Constant.NONE ? new MatchNoDocsQuery() : new MatchAllDocsQuery();
     }
 

@@ -27,6 +27,8 @@
       Only a JVM on Linux knows the option for huge pages.
     -->
     <aitta.test.jvm>-Xms1g -Xmx1g -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m -XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</aitta.test.jvm>
+    <!-- The nodes of *IT classes have the threads of this many cores, as on a real server. With -1, those of this machine. -->
+    <aitta.cores>16</aitta.cores>
     <!-- The JVMs for *Test classes, many of which wait more than they compute. -->
     <aitta.forks>3</aitta.forks>
     <!-- The JUnit tags of the fast tier; the profiles 'slow' and 'packaging' have the rest. -->
@@ -78,6 +80,9 @@
     <junit.version>5.14.5</junit.version>
     <jqwik.version>1.9.3</jqwik.version>
     <archunit.version>1.5.1</archunit.version>
+    <lincheck.version>3.7</lincheck.version>
+    <!-- The release that Lincheck needs. Pekko's jnr-ffi pulls an older one. -->
+    <asm.version>9.9.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <jmh.version>1.37</jmh.version>
@@ -142,6 +147,11 @@
         <scope>import</scope>
       </dependency>
       <!-- Several libraries pull older releases of these. -->
+      <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId><version>${asm.version}</version></dependency>
+      <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-analysis</artifactId><version>${asm.version}</version></dependency>
+      <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-commons</artifactId><version>${asm.version}</version></dependency>
+      <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-tree</artifactId><version>${asm.version}</version></dependency>
+      <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-util</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-http-core_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
       <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-parsing_${scala.binary.version}</artifactId><version>${pekko.http.version}</version></dependency>
@@ -207,6 +217,7 @@
     <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java-util</artifactId><version>${protobuf.version}</version></dependency>
     <dependency><groupId>com.google.guava</groupId><artifactId>guava</artifactId></dependency>
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId></dependency>
+    <dependency><groupId>com.google.errorprone</groupId><artifactId>error_prone_annotations</artifactId></dependency>
     <dependency><groupId>com.github.ben-manes.caffeine</groupId><artifactId>caffeine</artifactId><version>3.3.1</version></dependency>
     <dependency><groupId>com.dynatrace.hash4j</groupId><artifactId>hash4j</artifactId><version>0.31.0</version></dependency>
     <dependency><groupId>at.yawk.lz4</groupId><artifactId>lz4-java</artifactId></dependency>
@@ -277,6 +288,7 @@
     <dependency><groupId>net.jqwik</groupId><artifactId>jqwik</artifactId><version>${jqwik.version}</version><scope>test</scope></dependency>
     <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit</artifactId><version>${archunit.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>${assertj.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>org.jetbrains.lincheck</groupId><artifactId>lincheck</artifactId><version>${lincheck.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.bouncycastle</groupId><artifactId>bcpkix-jdk18on</artifactId><version>${bouncycastle.version}</version><scope>test</scope></dependency>
     <!-- Clients of Redis, for the tests of its port. -->
     <dependency>
@@ -555,7 +567,7 @@
           <redirectTestOutputToFile>${aitta.quiet}</redirectTestOutputToFile>
           <statelessTestsetInfoReporter><disable>${aitta.quiet}</disable></statelessTestsetInfoReporter>
           <!-- Up to six nodes share this heap. -->
-          <argLine>${aitta.test.jvm} -Xmx2g</argLine>
+          <argLine>${aitta.test.jvm} -Xmx2g -XX:ActiveProcessorCount=${aitta.cores} -XX:CICompilerCount=2</argLine>
           <includes><include>**/*IT.java</include></includes>
           <groups>${aitta.its}</groups>
           <excludedGroups>${aitta.excluded}</excludedGroups>
@@ -669,6 +681,7 @@
         <aitta.tests>timing</aitta.tests>
         <aitta.its>timing</aitta.its>
         <aitta.timing>true</aitta.timing>
+        <aitta.cores>-1</aitta.cores>
         <aitta.excluded>unused</aitta.excluded>
       </properties>
     </profile>

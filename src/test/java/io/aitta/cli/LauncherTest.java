@@ -144,7 +144,9 @@ class LauncherTest {
     void testsThatStartNodesThemselvesHaveTheLaunchersOptions() throws Exception {
         run(Map.of(), "get");
         executable(dir.resolve("jdk/bin/java"), "echo size_t MaxHeapSize = 1073741824; echo \"$*\"");
-        assertThat(run(Map.of(), "serve").text).contains(String.join(" ", LauncherOptions.COLLECTOR));
+        assertThat(run(Map.of(), "serve").text.split("\\s+"))
+                .filteredOn(word -> word.matches("-X(X:|m).*") && !word.contains("HugePages"))
+                .containsExactlyElementsOf(LauncherOptions.NODE);
     }
 
     /** The real JVM must accept the launcher's options together with the user's, and without a warning. */

@@ -1,6 +1,7 @@
 package io.aitta.multijvm;
 
 import io.aitta.Await;
+import io.aitta.Cores;
 import io.aitta.LoopDisk;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.AdminGrpc;
@@ -330,6 +331,8 @@ final class Cluster implements AutoCloseable {
                 "-Xmx" + heap,
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
+                "-XX:CICompilerCount=2",
+                Cores.JVM_OPTION,
                 // Otherwise loading the classes causes several full collections.
                 "-XX:MetaspaceSize=128m",
                 "-Xshare:auto",

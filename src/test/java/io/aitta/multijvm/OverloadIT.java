@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.Cores;
 import io.aitta.Tier;
 import java.time.Duration;
 import java.util.concurrent.Executors;
@@ -19,7 +20,7 @@ class OverloadIT {
     private static final Duration LENGTH =
             Duration.ofSeconds(Integer.getInteger("aitta.overload.seconds", Tier.amount(15, 30)));
 
-    private static final int HOGS = 4 * Runtime.getRuntime().availableProcessors();
+    private static final int HOGS = 4 * Cores.ofMachine();
 
     @RegisterExtension
     final Stage stage = new Stage();

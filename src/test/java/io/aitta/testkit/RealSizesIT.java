@@ -3,6 +3,7 @@ package io.aitta.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Cores;
 import io.aitta.LauncherOptions;
 import io.aitta.api.redis.RespClient;
 import java.util.Collections;
@@ -21,9 +22,10 @@ class RealSizesIT {
 
     @RegisterExtension
     static final AittaExtension aitta = AittaExtension.cluster(3)
-            .jvmOptions(
-                    Stream.concat(Stream.of("-Xmx1g", "-XX:TieredStopAtLevel=1"), LauncherOptions.COLLECTOR.stream())
-                            .toArray(String[]::new))
+            .jvmOptions(Stream.concat(
+                            Stream.of("-Xmx1g", "-XX:TieredStopAtLevel=1", Cores.JVM_OPTION),
+                            LauncherOptions.COLLECTOR.stream())
+                    .toArray(String[]::new))
             .set("aitta.grpc.default-deadline", "60 s");
 
     @Test

@@ -1,4 +1,4 @@
-# Runs .ci/run, which decides what is tested. This file only prepares the machine.
+# Runs the phases of .ci/run in parallel. That script decides what is tested; this file only prepares the machines.
 name: CI
 
 on:
@@ -21,8 +21,13 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.phase }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        phase: [fast, site, slow, lincheck, lint, simulations, seeds, clusters, forked-clusters, packaging]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -41,14 +46,16 @@ jobs:
         env:
           CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
           ALL: ${{ inputs.all && '--all' || '' }}
+          PHASE: ${{ matrix.phase }}
         # Root is needed to install packages, and for the tests with loop devices and nftables.
-        run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" "CI_BASE=$CI_BASE" CI=true .ci/run ${ALL:+"$ALL"}
+        run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" "CI_BASE=$CI_BASE" CI=true .ci/run ${ALL:+"$ALL"} "$PHASE"
       - name: Keep the test reports and the logs of the nodes
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-reports
+          name: test-reports-${{ matrix.phase }}
           path: |
+            target/ci
             target/surefire-reports
             target/failsafe-reports
             target/multijvm

@@ -1,14 +1,14 @@
 package io.aitta;
 
 /**
- * Runs a randomized test for its seeds. In CI the seeds follow from the commit, so that each commit tries new schedules.
- * Every failure therefore names the command that repeats it, and no check may depend on the luck of a seed.
+ * Runs a randomized test for its seeds. In CI the seeds begin at the number in {@code .ci/first-seed}, which is advanced
+ * from time to time. So every failure names the command that repeats it, and no check may depend on the luck of a seed.
  */
 public final class Seeds {
     /** The system property that repeats one seed. */
     public static final String ONLY = "aitta.seed";
 
-    /** The system property with the first seed. {@code .ci/run} derives it from the sources. */
+    /** The system property with the first seed. {@code .ci/run} sets it. */
     public static final String FIRST = "aitta.seeds.first";
 
     /** The system property that overrides a test's number of seeds. */
@@ -77,7 +77,7 @@ public final class Seeds {
 
     /**
      * Fails unless one of {@code limit} runs with a planted bug throws an {@link AssertionError}. These seeds do not follow
-     * from the commit: the search begins at a seed that is known to find the bug, and continues if a change of the code has
+     * from {@link #first}: the search begins at a seed that is known to find the bug, and continues if a change of the code has
      * shifted the schedule.
      */
     public static void find(Object bug, long knownSeed, int limit, Run run) {

@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
+import com.tngtech.archunit.core.domain.JavaCall;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.properties.CanBeAnnotated;
@@ -385,6 +386,18 @@ class LayersTest {
                 .dependOnClassesThat(resideInAPackage("io.aitta.storage.rocksdb..")
                         .and(not(nameMatching("io\\.aitta\\.storage\\.rocksdb\\.ReplicaStore\\$"
                                 + "(Page|Row|Estimate|Changes|Changed)"))))
+                .check(aitta);
+    }
+
+    /** A join through Pekko's seed nodes makes a member compare two configurations, which stalls its heartbeats. */
+    @Test
+    void noNodeJoinsThroughPekkosSeedNodes() {
+        noClasses()
+                .should()
+                .dependOnClassesThat()
+                .haveSimpleName("JoinSeedNodes")
+                .orShould()
+                .callMethodWhere(JavaCall.Predicates.target(nameMatching("joinSeedNodes")))
                 .check(aitta);
     }
 

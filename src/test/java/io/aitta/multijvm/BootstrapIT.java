@@ -30,9 +30,6 @@ class BootstrapIT {
         cluster.begin(n3, List.of(n3, n1, n2));
         cluster.awaitWhole();
         stage.say("three nodes are one cluster after %d ms", millisSince(begin));
-        assertThat(cluster.nodes())
-                .as("nodes that have compared configurations, which stalls their heartbeats")
-                .noneMatch(node -> node.log().contains("Received InitJoin"));
         var table = cluster.client(LIMIT).table("default");
         table.set(Load.bytes("a"), Load.bytes("1")).await();
 

@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import io.aitta.Seeds;
 import io.aitta.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,7 +80,7 @@ final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutio
                 + context.getRequiredTestMethod().getName();
         data = Files.createTempDirectory("aitta-multijvm-");
         Directories.delete(Path.of("target", "multijvm", name));
-        long seed = Long.getLong(SEED, System.nanoTime() & 0xffff_ffffL);
+        long seed = Long.getLong(SEED, Seeds.first());
         random = new Random(seed);
         say("begins with -D%s=%d", SEED, seed);
     }

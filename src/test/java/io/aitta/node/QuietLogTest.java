@@ -10,6 +10,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import ch.qos.logback.core.joran.spi.JoranException;
 import ch.qos.logback.core.read.ListAppender;
+import io.aitta.api.PekkoLogFilter;
 import io.aitta.cli.QuickstartPorts;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,9 +30,7 @@ import org.slf4j.LoggerFactory;
 /** Tests which warnings pass the log configuration of {@code aitta serve} while nodes start and stop. */
 class QuietLogTest {
     /** These warnings are true on an overloaded test machine. */
-    private static final Pattern SLOW_MACHINE = Pattern.compile(
-            "heartbeat was delayed|heartbeat interval is growing|still not ready after|Trying again until it works"
-                    + "|Requested shard homes|Trying to register to coordinator");
+    private static final Pattern SLOW_MACHINE = Pattern.compile("still not ready after|Trying again until it works");
 
     private final Logger root = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
     private final LoggerContext production = new LoggerContext();
@@ -79,10 +78,23 @@ class QuietLogTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
     @Tag("slow")
-    void aHealthyStartAndStopLogNoWarning(int size, @TempDir Path dir) {
+    void aittaLogsNoWarningDuringAHealthyStartAndStop(int size, @TempDir Path dir) {
         int basePort = QuickstartPorts.free(1);
         startAndStop(size, basePort, dir);
         startAndStop(size, basePort, dir);
+        // What Pekko warns of depends on timing and on its release. The other tests check the filter for Pekko's
+        // warnings.
+        assertThat(warnings())
+                .noneMatch(line -> line.startsWith("io.aitta.") && !line.startsWith(PekkoLogFilter.class.getName()));
+    }
+
+    @Test
+    void theWarningsOfEveryHealthyStartAreDropped() {
+        var pekko = production.getLogger("org.apache.pekko.stream.Materializer");
+        pekko.warn("[outbound connection to [pekko://aitta@a:1], control stream] Upstream failed, cause: "
+                + "StreamTcpException: Tcp command failed because of java.net.ConnectException: Connection refused");
+        pekko.warn("replica: The ShardCoordinator was unable to get an initial state. Attempt 1.");
+
         assertThat(warnings()).isEmpty();
     }
 

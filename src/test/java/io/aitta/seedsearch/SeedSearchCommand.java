@@ -3,6 +3,8 @@ package io.aitta.seedsearch;
 import com.google.common.base.Stopwatch;
 import io.aitta.cli.text.Durations;
 import io.aitta.config.Directories;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -57,12 +59,21 @@ public final class SeedSearchCommand implements Callable<Integer> {
         @Nullable
         Duration cpuTime;
 
+        @Option(
+                names = "--counts",
+                paramLabel = "FILE",
+                description =
+                        "A fixed number of seeds for each simulator, in lines of the form COUNT NAME. Every machine then tries the same seeds.")
+        @Nullable
+        Path counts;
+
         boolean isSpent(Duration elapsed, Duration usedCpuTime) {
-            return time != null ? elapsed.compareTo(time) >= 0 : usedCpuTime.compareTo(cpuTime) >= 0;
+            return counts != null
+                    || (time != null ? elapsed.compareTo(time) >= 0 : usedCpuTime.compareTo(cpuTime) >= 0);
         }
 
-        Duration perJob(int jobs) {
-            return time != null ? time : cpuTime.dividedBy(jobs);
+        boolean paysForC2(int jobs) {
+            return counts == null && (time != null ? time : cpuTime.dividedBy(jobs)).compareTo(C2_PAYS_AFTER) >= 0;
         }
     }
 
@@ -125,8 +136,7 @@ public final class SeedSearchCommand implements Callable<Integer> {
         atExit.push(() -> report(search));
         var tasks = new ArrayList<Callable<Void>>();
         for (int job = 0; job < jobs; job++) {
-            var worker = new Worker(
-                    directory.resolve("job-" + job), budget.perJob(jobs).compareTo(C2_PAYS_AFTER) >= 0);
+            var worker = new Worker(directory.resolve("job-" + job), budget.paysForC2(jobs));
             atExit.push(worker::close);
             tasks.add(() -> {
                 while (search.runNextBatch(worker)) {}
@@ -140,7 +150,7 @@ public final class SeedSearchCommand implements Callable<Integer> {
     }
 
     private List<SimulatorMethod> chosenSimulators() {
-        var all = SimulatorMethod.discover();
+        var all = budget.counts == null ? SimulatorMethod.discover() : withCounts(SimulatorMethod.discover());
         var names = all.stream().map(SimulatorMethod::name).toList();
         for (String prefix : only) {
             if (names.stream().noneMatch(name -> name.startsWith(prefix))) {
@@ -153,6 +163,16 @@ public final class SeedSearchCommand implements Callable<Integer> {
         return all.stream()
                 .filter(simulator -> only.stream().anyMatch(simulator.name()::startsWith))
                 .toList();
+    }
+
+    private List<SimulatorMethod> withCounts(List<SimulatorMethod> all) {
+        try {
+            return SeedCounts.apply(Files.readAllLines(budget.counts), all);
+        } catch (IOException e) {
+            throw new ParameterException(spec.commandLine(), budget.counts + " cannot be read: " + e);
+        } catch (IllegalArgumentException e) {
+            throw new ParameterException(spec.commandLine(), budget.counts + ": " + e.getMessage());
+        }
     }
 
     private static void report(SeedSearch search) {

@@ -1,6 +1,7 @@
 package io.aitta.seedsearch;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Seeds;
 import io.aitta.Simulator;
@@ -10,6 +11,7 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Tag;
@@ -44,6 +46,16 @@ class SeedSearchTest {
     @Test
     void eachSimulatorRunsItsMinimumEvenWithoutABudget() {
         assertThat(seedsWithin(0, true)).isEqualTo(Map.of("light", 4, "heavy", 1));
+    }
+
+    @Test
+    void fixedCountsRaiseTheMinimumAndMustNameEachSimulator() {
+        var two = SimulatorMethod.of(TwoSimulators.class);
+        assertThat(SeedCounts.apply(List.of("# seeds", " 2 TwoSimulators#light", "70 TwoSimulators#heavy"), two))
+                .extracting(SimulatorMethod::minSeeds)
+                .containsExactlyInAnyOrder(4, 70);
+        assertThatThrownBy(() -> SeedCounts.apply(List.of("2 TwoSimulators#light", "1 Gone#run"), two))
+                .hasMessageContainingAll("TwoSimulators#heavy", "Gone#run");
     }
 
     @Test

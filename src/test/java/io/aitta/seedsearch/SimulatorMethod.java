@@ -15,8 +15,9 @@ import org.junit.platform.commons.support.ReflectionSupport;
  * A test method that is marked {@link Simulator}.
  *
  * @param share its part of the CPU time, relative to the other simulators
+ * @param minSeeds the seeds that a search runs even if they exceed its budget
  */
-public record SimulatorMethod(Method method, double share) {
+public record SimulatorMethod(Method method, double share, int minSeeds) {
     /** Finds the simulators of all test classes, and sorts them by name. */
     public static List<SimulatorMethod> discover() {
         var root = URI.create(Simulator.class
@@ -36,7 +37,9 @@ public record SimulatorMethod(Method method, double share) {
                 .toList();
         return methods.stream()
                 .map(method -> new SimulatorMethod(
-                        method, (double) method.getAnnotation(Simulator.class).weight() / methods.size()))
+                        method,
+                        (double) method.getAnnotation(Simulator.class).weight() / methods.size(),
+                        method.getAnnotation(Simulator.class).minSeeds()))
                 .toList();
     }
 
@@ -45,8 +48,8 @@ public record SimulatorMethod(Method method, double share) {
         return method.getDeclaringClass().getSimpleName() + "#" + method.getName();
     }
 
-    int minSeeds() {
-        return method.getAnnotation(Simulator.class).minSeeds();
+    SimulatorMethod withAtLeast(int seeds) {
+        return new SimulatorMethod(method, share, Math.max(minSeeds, seeds));
     }
 
     /** A run of a jqwik property has one seed, from which all of its tries follow. */

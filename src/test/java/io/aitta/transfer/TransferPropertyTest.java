@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Seeds;
 import io.aitta.client.AittaException;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanPage;
@@ -227,7 +228,7 @@ class TransferPropertyTest {
                 .isInstanceOf(AittaException.OutcomeUnknown.class)
                 .hasMessageContaining("interrupted");
 
-        var target = new Target(new Random(), -1);
+        var target = new Target(new Random(Seeds.first()), -1);
         var result = importAll(target, new ByteArrayInputStream(text), RowFormat.JSONL, true);
         assertThat(result.rows()).isEqualTo(2);
         assertThat(target.rows).containsOnlyKeys(ByteString.copyFromUtf8("b"));

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.common.collect.Iterators;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.Seeds;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import io.aitta.backup.BackupSource;
@@ -59,7 +60,7 @@ class WholeTransactionsTest extends LiveImportFixture {
         }
 
         private void write(InetSocketAddress server) {
-            var random = new Random();
+            var random = new Random(Seeds.first());
             try (var client = new RespClient(server)) {
                 while (!isClosed) {
                     String amount = "" + (1 + random.nextInt(1_000_000));

@@ -3,7 +3,9 @@ package io.aitta.common.round;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Seeds;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -11,7 +13,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Phaser;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
@@ -124,8 +125,9 @@ class RoundExecutorTest {
     void everyTaskAndActionRunsOnceWhileWorkersAreDetached() throws InterruptedException {
         start(2, 8);
         var done = new Semaphore(0);
+        var random = new Random(Seeds.first());
         for (int i = 0; i < 400; i++) {
-            long nanos = ThreadLocalRandom.current().nextLong(8_000_000);
+            long nanos = random.nextLong(8_000_000);
             executor.execute(() -> {
                 Round.atEnd(() -> done.release());
                 LockSupport.parkNanos(nanos);

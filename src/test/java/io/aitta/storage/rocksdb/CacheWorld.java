@@ -125,7 +125,7 @@ final class CacheWorld implements AutoCloseable {
     private final Path directory;
     private final Engine engine;
     private final RocksStore store;
-    private final Cache<?, ?> cleanRows;
+    private final Cache<RowCache.Key, ?> cleanRows;
     private final Queue<Runnable> background = new ArrayDeque<>();
     private final Map<PartitionId, Model> models = new LinkedHashMap<>();
     private Step step = Step.WRITE;
@@ -139,7 +139,6 @@ final class CacheWorld implements AutoCloseable {
         this.directory = directory;
         engine = Engine.open(directory.resolve("live"), 1 << 20, 64 << 20, new Corruption());
         // Most visits load a range, and a short one, so that ranges end in the middle of a collection.
-        // Caffeine evicts at random, so its misses must not draw from the generator of the steps.
         var ofRanges = new Random(seed);
         var admission = new CacheAdmission(CACHE_BYTES) {
             @Override
@@ -164,6 +163,9 @@ final class CacheWorld implements AutoCloseable {
             }
         };
         cleanRows = cache.clean;
+        // Caffeine chooses some of its victims at random, so a seed would not repeat. This world evicts by its seed
+        // instead.
+        cleanRows.policy().eviction().orElseThrow().setMaximum(Integer.MAX_VALUE);
         store = RocksStore.open(cache, Duration.ofSeconds(5));
         models.put(new PartitionId("t", 1, 0), new Model());
         models.put(new PartitionId("t", 1, 1), new Model());
@@ -193,8 +195,17 @@ final class CacheWorld implements AutoCloseable {
                 models.keySet().forEach(this::checkReads);
             }
             models.keySet().forEach(this::checkRocksDb);
+            evict();
             var used = store.statistics().rowCache();
             assertThat(used.cleanBytes() + used.dirtyBytes()).isBetween(0L, (long) CACHE_BYTES);
+        }
+    }
+
+    private void evict() {
+        var limit = cleanRows.policy().eviction().orElseThrow();
+        var keys = new ArrayList<>(new TreeSet<>(cleanRows.asMap().keySet()));
+        while (limit.weightedSize().orElseThrow() > CACHE_BYTES / 4 * 3) {
+            cleanRows.invalidate(keys.remove(random.nextInt(keys.size())));
         }
     }
 

@@ -111,7 +111,6 @@ class RowCacheTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(CacheWorld.Bug planted) {
-        // Caffeine evicts at random, so no seed is sure to find a bug. About every second run finds the rarest one.
         Seeds.find(planted, 1, 30, seed -> run(seed, planted));
     }
 

@@ -779,6 +779,10 @@
               </annotationProcessorPaths>
               <compilerArgs combine.children="append">
                 <arg>-Xplugin:ErrorProne ${aitta.lint.errorprone} ${aitta.lint.nullaway} -XepOpt:NullAway:ExcludedFieldAnnotations=${aitta.lint.injected}</arg>
+                <arg>-J-XX:TieredStopAtLevel=1</arg>
+                <arg>-J-XX:ReservedCodeCacheSize=240m</arg>
+                <arg>-J-XX:+UseSerialGC</arg>
+                <arg>-J-Xms1g</arg>
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
                 <arg>-Xmaxerrs</arg>

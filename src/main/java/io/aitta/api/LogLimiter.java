@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.function.LongConsumer;
 
 /** Limits the rate of log lines that clients can cause, and counts those that were suppressed. Thread-safe. */
@@ -8,9 +9,14 @@ public final class LogLimiter {
 
     private final int maxPerSecond;
     private final LongConsumer onSuppressed;
-    // Guarded by this.
+
+    @GuardedBy("this")
     private long secondBegunNanos = System.nanoTime();
+
+    @GuardedBy("this")
     private int logged;
+
+    @GuardedBy("this")
     private long suppressed;
 
     /**

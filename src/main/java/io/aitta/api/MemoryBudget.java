@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.rpc.Code;
 import io.aitta.common.HeapShare;
 import io.aitta.proto.v1.ErrorReason;
@@ -293,9 +294,14 @@ public final class MemoryBudget {
         public static final Reservation NONE = new Reservation(null);
 
         private final @Nullable Account account;
-        // Guarded by this.
+
+        @GuardedBy("this")
         private long bytes;
+
+        @GuardedBy("this")
         private boolean isClosed;
+
+        @GuardedBy("this")
         private boolean hasReleaseAction;
 
         private Reservation(@Nullable Account account) {

@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
@@ -31,7 +32,8 @@ public final class Routing {
     private final TopologySource topology;
 
     private volatile RoutingTable table;
-    /** Completes when misrouted requests should be retried. Shared by all of them, and guarded by {@code this}. */
+    /** Completes when misrouted requests should be retried. Shared by all of them. */
+    @GuardedBy("this")
     private CompletableFuture<Void> nextAttempt = CompletableFuture.completedFuture(null);
 
     public Routing(TopologySource topology) {

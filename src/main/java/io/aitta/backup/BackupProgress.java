@@ -1,5 +1,6 @@
 package io.aitta.backup;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.backup.Manifest.Segment;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -32,18 +33,36 @@ public final class BackupProgress {
 
     private final Consumer<State> listener;
     private final Consumer<String> warnings;
+
+    @GuardedBy("this")
     private final Map<Id, Long> storeBytes = new HashMap<>();
+
+    @GuardedBy("this")
     private int partitions;
+
+    @GuardedBy("this")
     private int partitionsDone;
+
+    @GuardedBy("this")
     private long events;
+
+    @GuardedBy("this")
     private long bytes;
 
     // These two count the work on the log, and on the full backup that the log continues.
+    @GuardedBy("this")
     private long bytesToVerify;
+
+    @GuardedBy("this")
     private long bytesVerified;
 
+    @GuardedBy("this")
     private long storeBytesOfAll;
+
+    @GuardedBy("this")
     private long storeBytesOfStarted;
+
+    @GuardedBy("this")
     private long expectedBytesOfStarted;
 
     BackupProgress(Consumer<State> listener, Consumer<String> warnings) {
@@ -88,6 +107,7 @@ public final class BackupProgress {
         warnings.accept(sentence);
     }
 
+    @GuardedBy("this")
     private void inform() {
         double scale = storeBytesOfStarted == 0 ? 1 : (double) expectedBytesOfStarted / storeBytesOfStarted;
         long expected = expectedBytesOfStarted + Math.round(scale * (storeBytesOfAll - storeBytesOfStarted));
@@ -100,7 +120,9 @@ public final class BackupProgress {
         private static final long NONE = -1;
 
         private final SlotRange slots;
+
         private long written;
+
         private long expected;
 
         // The first position that was read, and the bytes written by then. The size is extrapolated from this point.

@@ -2,6 +2,7 @@ package io.aitta.backup;
 
 import com.google.common.base.Throwables;
 import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.LogBatch.Header;
@@ -492,7 +493,11 @@ public final class ContinuousBackup implements AutoCloseable {
         private static final int PER_MINUTE = 5;
 
         private final Consumer<String> warnings;
+
+        @GuardedBy("this")
         private final Set<String> recent = new HashSet<>();
+
+        @GuardedBy("this")
         private long minuteStartNanos = System.nanoTime();
 
         Throttle(Consumer<String> warnings) {

@@ -1,5 +1,6 @@
 package io.aitta.bench;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
@@ -16,7 +17,11 @@ final class KeySpace {
     private volatile long existing;
 
     private volatile Zipf zipf;
+
+    @GuardedBy("this")
     private final Set<Long> respondedEarly = new HashSet<>();
+
+    @GuardedBy("this")
     private final Set<Long> failed = new HashSet<>();
 
     /** @param keys the number of existing keys, which must be positive */

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Topology;
@@ -48,9 +49,13 @@ final class AddressChoice {
 
     private volatile Addresses chosen = Addresses.NONE;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private boolean isProbing;
+
+    @GuardedBy("this")
     private long nextProbeNanos;
+
+    @GuardedBy("this")
     private long pauseNanos = FIRST_PAUSE_NANOS;
 
     /**

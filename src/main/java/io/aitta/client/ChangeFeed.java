@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.proto.v1.ErrorReason;
@@ -48,15 +49,21 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     private final ResumableStream<WatchRequest, WatchResponse> stream;
+
+    @GuardedBy("this")
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
+
     private final CompletableFuture<Void> standing = new CompletableFuture<>();
     /** The position in the feed after all changes that have arrived. */
     private volatile ByteString received;
     /** The position in the feed after the changes that were delivered. */
+    @GuardedBy("this")
     private ByteString delivered;
     /** Completed when changes arrive; null if no caller is waiting. */
+    @GuardedBy("this")
     private @Nullable CompletableFuture<Void> waiting;
     /** Why the feed has failed; null if it has not. */
+    @GuardedBy("this")
     private @Nullable AittaException failure;
 
     /** Starts the feed. */
@@ -164,6 +171,7 @@ public final class ChangeFeed implements AutoCloseable {
         return Optional.of(change);
     }
 
+    @GuardedBy("this")
     private List<Change> deliverBatch() {
         var batch = batches.poll();
         if (!batch.token.isEmpty()) {
@@ -273,6 +281,7 @@ public final class ChangeFeed implements AutoCloseable {
             }
         }
 
+        @GuardedBy("ChangeFeed.this")
         private void enqueue(ByteString token, List<Change> changes) {
             if (!changes.isEmpty()) {
                 var batch = new Batch();

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -22,7 +23,10 @@ public final class Lease implements AutoCloseable {
     private final long fifthNanos;
     private final CompletableFuture<Void> lost = new CompletableFuture<>();
 
+    @GuardedBy("this")
     private long renewedNanos;
+
+    @GuardedBy("this")
     private boolean ended;
 
     /** @param sentNanos the {@link System#nanoTime} at which the write that acquired the lock was sent */
@@ -115,6 +119,7 @@ public final class Lease implements AutoCloseable {
         return renewedNanos + 4 * fifthNanos - System.nanoTime();
     }
 
+    @GuardedBy("this")
     private void lose() {
         if (!ended) {
             ended = true;

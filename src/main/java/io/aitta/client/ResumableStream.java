@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.client.transport.Transport;
 import io.aitta.common.Backoff;
 import io.grpc.ClientCall;
@@ -42,11 +43,16 @@ final class ResumableStream<Q, R> {
     private final Router.@Nullable Place place;
     private final Handler<R> handler;
 
+    @GuardedBy("this")
     private @Nullable Connection connection;
     /** The number of responses that were requested and not handled yet. */
+    @GuardedBy("this")
     private int wanted;
 
+    @GuardedBy("this")
     private int failures;
+
+    @GuardedBy("this")
     private boolean stopped;
 
     /**
@@ -119,8 +125,12 @@ final class ResumableStream<Q, R> {
         return isOurs;
     }
 
+    private synchronized int countFailure() {
+        return failures++;
+    }
+
     private void beginAgain() {
-        long delay = BACKOFF_MILLIS.jitteredDelay(failures++, ThreadLocalRandom.current()::nextLong);
+        long delay = BACKOFF_MILLIS.jitteredDelay(countFailure(), ThreadLocalRandom.current()::nextLong);
         try {
             timer.schedule(this::start, delay, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException clientClosed) {

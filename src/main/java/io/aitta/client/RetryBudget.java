@@ -1,5 +1,7 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+
 /**
  * Limits the retries of one client, so that many failed calls do not overload a cluster that is recovering. A token
  * bucket: it holds {@code perSecond * 5} retries and is refilled with {@code perSecond} retries a second. Thread-safe.
@@ -9,8 +11,10 @@ final class RetryBudget {
 
     private final int perSecond;
     /** The retries in the bucket: 0 to {@code perSecond * SECONDS_IN_RESERVE}. */
+    @GuardedBy("this")
     private double left;
 
+    @GuardedBy("this")
     private long filledAtNanos;
 
     RetryBudget(int perSecond, long nowNanos) {

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -10,7 +11,9 @@ import org.jspecify.annotations.Nullable;
  * meanwhile wait for the same response, and are released in arrival order. Thread-safe.
  */
 final class SessionStart {
+    @GuardedBy("this")
     private final ArrayDeque<CompletableFuture<Void>> waiting = new ArrayDeque<>();
+
     private volatile long millis;
     /**
      * Whether writes may be sent without waiting. It is set only after all waiting writes have been released, so that
@@ -18,6 +21,7 @@ final class SessionStart {
      */
     private volatile boolean isKnown;
 
+    @GuardedBy("this")
     private boolean isFetching;
 
     /** @param millis the start time in Unix milliseconds; 0 if it must be fetched */

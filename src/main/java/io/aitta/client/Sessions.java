@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
@@ -17,6 +18,7 @@ import java.util.TreeSet;
 final class Sessions {
     private static final Set<ErrorReason> REJECTED = Set.of(ErrorReason.SESSION_EXPIRED, ErrorReason.SESSION_AHEAD);
 
+    @GuardedBy("this")
     private WriteSession current = new WriteSession(0);
 
     /** Returns a sequence number for a new write. */
@@ -107,8 +109,10 @@ final class Sessions {
         private final ByteString clientId;
         private final SessionStart start;
         /** The sequence numbers in flight. */
+        @GuardedBy("this")
         private final TreeSet<Long> open = new TreeSet<>();
 
+        @GuardedBy("this")
         private long last;
 
         /**

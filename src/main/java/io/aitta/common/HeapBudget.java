@@ -2,6 +2,7 @@ package io.aitta.common;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.function.LongSupplier;
@@ -13,7 +14,7 @@ public final class HeapBudget {
 
     private final Map<HeapShare, HeapPool> pools = new EnumMap<>(HeapShare.class);
 
-    /** Guarded by {@code this}. */
+    @GuardedBy("this")
     private final Map<HeapShare, Meter> meters = new EnumMap<>(HeapShare.class);
 
     /** The budget for the heap of this process. */

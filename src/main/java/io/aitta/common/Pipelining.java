@@ -1,5 +1,6 @@
 package io.aitta.common;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.function.LongSupplier;
 
 /**
@@ -31,9 +32,16 @@ public final class Pipelining {
 
     private final LongSupplier network;
 
+    @GuardedBy("this")
     private boolean hasSent;
+
+    @GuardedBy("this")
     private long roundTripNanos;
+
+    @GuardedBy("this")
     private long refreshedAtNanos;
+
+    @GuardedBy("this")
     private long lastSentAtNanos;
 
     /** @param network supplies the network's round-trip time to the nodes that a batch waits for; 0 if it is not known */

@@ -1,5 +1,6 @@
 package io.aitta.config;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -20,6 +21,7 @@ public final class FileLocks {
      * test its lock would lose that lock: closing any descriptor of a file releases all POSIX locks that the process
      * has on it.
      */
+    @GuardedBy("FileLocks.class")
     private static final Map<Path, FileChannel> HELD = new HashMap<>();
 
     private FileLocks() {}

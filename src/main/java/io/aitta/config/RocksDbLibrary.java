@@ -1,5 +1,6 @@
 package io.aitta.config;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.Exceptions;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,6 +20,7 @@ import org.rocksdb.util.Environment;
  * system allows that, otherwise when the process exits.
  */
 public final class RocksDbLibrary {
+    @GuardedBy("RocksDbLibrary.class")
     private static boolean loaded;
 
     private RocksDbLibrary() {}

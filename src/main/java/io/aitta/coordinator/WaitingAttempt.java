@@ -1,5 +1,6 @@
 package io.aitta.coordinator;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.kv.Verdict;
 import java.util.Optional;
 import java.util.function.Function;
@@ -17,9 +18,11 @@ public final class WaitingAttempt {
     private final Function<RowSource, Verdict> work;
 
     /** Returns the verdict, or throws what has ended the attempt. Null until the attempt has ended. */
+    @GuardedBy("this")
     private @Nullable Supplier<Verdict> result;
 
     /** Releases the turn's memory. Null unless the coordinator has been closed during the attempt. */
+    @GuardedBy("this")
     private @Nullable Runnable release;
 
     WaitingAttempt(Function<RowSource, Verdict> work) {

@@ -2,6 +2,7 @@ package io.aitta.internals;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.lang.reflect.Field;
 import java.time.Duration;
 import java.util.HashSet;
@@ -34,7 +35,8 @@ public final class ArteryConnections {
 
     private final ArteryTransport transport;
 
-    /** The kill switches of the message streams that were in use at the last sweep. Guarded by this. */
+    /** The kill switches of the message streams that were in use at the last sweep. */
+    @GuardedBy("this")
     private Set<SharedKillSwitch> streamsInUse = Set.of();
 
     private ArteryConnections(ActorSystem<?> system) {

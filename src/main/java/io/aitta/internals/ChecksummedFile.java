@@ -2,6 +2,7 @@ package io.aitta.internals;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.CorruptDataException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -53,7 +54,10 @@ final class ChecksummedFile extends FileBaseDefault {
     // The file positions of the complete chunks that were found when the file was opened. Null once H2 has written its
     // first chunk, which ends the recovery.
     private volatile @Nullable Set<Long> wholeChunks = new HashSet<>();
+
+    @GuardedBy("this")
     private @Nullable ByteBuffer presentedHeader;
+
     private long newestPosition;
     private ChunkChecksum.@Nullable Header newest;
 
@@ -61,10 +65,15 @@ final class ChecksummedFile extends FileBaseDefault {
     private long newestIncomplete;
 
     /** The chunk that was written since the last fsync; null if there is none. */
+    @GuardedBy("this")
     private ChunkChecksum.@Nullable Header unsyncedChunk;
 
+    @GuardedBy("this")
     private long unsyncedPosition;
+
+    @GuardedBy("this")
     private boolean unsynced;
+
     private @Nullable IOException failure;
 
     ChecksummedFile(String name, FileChannel file) {
@@ -116,7 +125,7 @@ final class ChecksummedFile extends FileBaseDefault {
     }
 
     /** Scans the file, and returns the header of its newest complete chunk; null if the file has no such chunk. */
-    private ChunkChecksum.@Nullable Header lookForNewest() throws IOException {
+    private synchronized ChunkChecksum.@Nullable Header lookForNewest() throws IOException {
         if (file.size() < 2L * ChunkChecksum.BLOCK) {
             return null;
         }
@@ -231,6 +240,7 @@ final class ChecksummedFile extends FileBaseDefault {
         }
     }
 
+    @GuardedBy("this")
     private void endRecovery(ChunkChecksum.@Nullable Header next) throws IOException {
         if (wholeChunks == null) {
             return;

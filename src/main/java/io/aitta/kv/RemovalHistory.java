@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.common.hash.Hashing;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import java.util.LinkedHashMap;
@@ -53,9 +54,9 @@ public final class RemovalHistory {
     private final long capacity;
 
     /**
-     * For each key or bucket, the highest version that was removed from it. The oldest removal comes first. Guarded by
-     * {@code this}.
+     * For each key or bucket, the highest version that was removed from it. The oldest removal comes first.
      */
+    @GuardedBy("this")
     private final LinkedHashMap<Id, Long> versions = new LinkedHashMap<>();
 
     /** @param maxBytes the most heap that the history may take */
@@ -86,8 +87,9 @@ public final class RemovalHistory {
     final class OfPartition {
         /**
          * Values up to this version may have been removed without a record here. Invariant: the floor is at most the
-         * partition's revision, so a new WATCH is never below it. Guarded by the enclosing history's lock.
+         * partition's revision, so a new WATCH is never below it.
          */
+        @GuardedBy("RemovalHistory.this")
         private long floor;
 
         private OfPartition(long floor) {

@@ -1,5 +1,6 @@
 package io.aitta.lua;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
@@ -88,12 +89,18 @@ public final class Limits {
     private final NativeScope scope;
 
     /** The {@code lua_State} pointers of the running script's main thread and coroutines; empty between scripts. */
+    @GuardedBy("this")
     private final List<Long> threads = new ArrayList<>();
 
     private long memoryBytes = MEMORY_BYTES;
     private int bufferBytes = BUFFER_BYTES;
+
+    @GuardedBy("this")
     private long nanosLeft;
+
+    @GuardedBy("this")
     private boolean isTicking;
+
     private long usedBytes;
 
     /** The total bytes that the script may hold before it must claim more {@link SharedMemory}. */
@@ -181,6 +188,7 @@ public final class Limits {
         }
     }
 
+    @GuardedBy("this")
     private void scheduleTick() {
         WATCHDOG.schedule(this::tick, TICK_NANOS, TimeUnit.NANOSECONDS);
         isTicking = true;

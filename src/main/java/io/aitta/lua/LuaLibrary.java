@@ -1,5 +1,6 @@
 package io.aitta.lua;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.kenai.jffi.Library;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -19,7 +20,10 @@ public final class LuaLibrary {
 
     private static final Path TEMPORARY = Path.of(System.getProperty("java.io.tmpdir"));
 
+    @GuardedBy("LuaLibrary.class")
     private static Path fallback = TEMPORARY;
+
+    @GuardedBy("LuaLibrary.class")
     private static @Nullable Library library;
 
     private LuaLibrary() {}

@@ -1,5 +1,6 @@
 package io.aitta.lua;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -16,6 +17,7 @@ final class SharedMemory {
                     (Map.Entry<Limits, Long> claim) -> claim.getKey().isExpendable())
             .thenComparing(Map.Entry.comparingByValue());
 
+    @GuardedBy("this")
     private final Map<Limits, Long> claims = new HashMap<>();
 
     /**

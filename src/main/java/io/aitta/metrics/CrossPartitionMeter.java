@@ -1,5 +1,6 @@
 package io.aitta.metrics;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.CrossPartitionCause;
@@ -55,7 +56,11 @@ public final class CrossPartitionMeter {
         final LongAdder turns = new LongAdder();
         final LongAdder turnNanos = new LongAdder();
         final LongAdder lockWaits = new LongAdder();
+
+        @GuardedBy("this")
         private final Map<String, Long> crossing = new HashMap<>();
+
+        @GuardedBy("this")
         private final List<RoutingSample> samples = new ArrayList<>();
         /** The number of requests that {@link #samples} stands for. */
         private final AtomicLong sampled = new AtomicLong();
@@ -125,6 +130,8 @@ public final class CrossPartitionMeter {
 
     private volatile Map<Table, Period> current = new ConcurrentHashMap<>();
     private volatile Map<Table, Period> previous = new ConcurrentHashMap<>();
+
+    @GuardedBy("this")
     private @Nullable Long periodBegunNanos;
 
     /** Counts a completed request with keys. Here and below, any partition of a table stands for the table. */

@@ -1,5 +1,6 @@
 package io.aitta.metrics;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -34,11 +35,16 @@ public final class SlowLog {
     private final int maxCapacity;
     private final Counter entered;
 
+    @GuardedBy("this")
     @SuppressWarnings("JdkObsolete") // ArrayDeque has no replaceAll.
     private final LinkedList<Entry> newestFirst = new LinkedList<>();
 
     private volatile long thresholdNanos;
+
+    @GuardedBy("this")
     private int capacity;
+
+    @GuardedBy("this")
     private long nextId;
 
     SlowLog(MetricsSettings settings, MeterRegistry registry) {
@@ -88,6 +94,7 @@ public final class SlowLog {
         trim();
     }
 
+    @GuardedBy("this")
     private void trim() {
         while (newestFirst.size() > capacity) {
             newestFirst.removeLast();

@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import static java.util.Objects.requireNonNull;
+
 import io.aitta.common.Invariant;
 import io.aitta.health.Fault;
 import io.aitta.internals.SilentShutdown;
@@ -173,7 +175,7 @@ final class Lifecycle implements AutoCloseable {
     }
 
     private End exitReason() {
-        var now = state.get();
+        var now = requireNonNull(state.get());
         if (now instanceof State.Aborted) {
             return new End.Stopped();
         }

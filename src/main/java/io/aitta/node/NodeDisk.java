@@ -1,5 +1,6 @@
 package io.aitta.node;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.storage.journal.Binlogs;
@@ -18,8 +19,10 @@ final class NodeDisk implements Disk {
     private final BinlogRetention retention;
     private final DiskMonitor monitor;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final List<Consumer<DiskSpace>> listeners = new ArrayList<>();
+
+    @GuardedBy("this")
     private Optional<DiskSpace> lastChecked = Optional.empty();
 
     NodeDisk(NodeBase base) {

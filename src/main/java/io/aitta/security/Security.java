@@ -1,5 +1,6 @@
 package io.aitta.security;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.config.ConfigException;
 import io.aitta.config.Settings;
 import io.aitta.proto.v1.CertificateExpiry;
@@ -36,6 +37,8 @@ public final class Security implements AutoCloseable {
     private final ScheduledExecutorService timer;
 
     private final boolean insecure;
+
+    @GuardedBy("this")
     private boolean ignoresUsers;
 
     private Security(SecuritySettings settings) {

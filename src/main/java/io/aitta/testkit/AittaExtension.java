@@ -1,5 +1,6 @@
 package io.aitta.testkit;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -66,6 +67,8 @@ public final class AittaExtension
 
     private static final long POLL_NANOS = Duration.ofMillis(50).toNanos();
     private static final AtomicInteger TABLES = new AtomicInteger();
+
+    @GuardedBy("AittaExtension.class")
     private static final Map<Deployment.Spec, Deployment> SHARED = new HashMap<>();
 
     private final Deployment.Spec spec;
@@ -78,6 +81,7 @@ public final class AittaExtension
      * The number of test classes and tests that are using the nodes. Several classes may inherit one field and run in
      * parallel.
      */
+    @GuardedBy("this")
     private int users;
     /** The running nodes and their client; null while no test or test class uses them. */
     private volatile @Nullable Running running;

@@ -1,6 +1,7 @@
 package io.aitta.testkit;
 
 import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -35,7 +36,10 @@ public final class Links implements AutoCloseable {
     }
 
     private final Object lock = new Object();
+
+    @GuardedBy("lock")
     private final Set<Pair> cut = new HashSet<>();
+
     private final Map<Socket, Pair> sockets = new ConcurrentHashMap<>();
     private final Map<InetSocketAddress, ServerSocket> servers = new ConcurrentHashMap<>();
     private volatile boolean closed;
@@ -103,10 +107,11 @@ public final class Links implements AutoCloseable {
     /** Cuts the links between a node and all others. */
     public void isolate(TestNode node) {
         synchronized (lock) {
-            servers.keySet().stream()
+            cut.addAll(servers.keySet().stream()
                     .map(InetSocketAddress::getHostString)
                     .filter(host -> !host.equals(node.host()))
-                    .forEach(host -> cut.add(Pair.of(node.host(), host)));
+                    .map(host -> Pair.of(node.host(), host))
+                    .toList());
         }
     }
 

@@ -3,6 +3,7 @@ package io.aitta.testkit;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.client.Endpoint;
 import io.aitta.common.SizeLimits;
 import io.grpc.ManagedChannel;
@@ -68,6 +69,7 @@ public class TestNode {
     /** The current or last run; null before the first start. */
     private volatile @Nullable NodeRun run;
 
+    @GuardedBy("this")
     private @Nullable ManagedChannel channel;
 
     /** Chooses free ports, but starts nothing. Tests get their nodes from {@link AittaExtension#nodes()}. */

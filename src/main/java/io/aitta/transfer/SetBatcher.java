@@ -1,5 +1,6 @@
 package io.aitta.transfer;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.WriteOutcome;
@@ -31,8 +32,13 @@ public final class SetBatcher {
     private final BiFunction<ByteString, ByteString, CompletionStage<?>> set;
     private final Function<List<Map.Entry<ByteString, ByteString>>, CompletionStage<List<WriteOutcome>>> multiSet;
 
+    @GuardedBy("this")
     private List<Write> collected = new ArrayList<>();
+
+    @GuardedBy("this")
     private long collectedBytes;
+
+    @GuardedBy("this")
     private int batchesInFlight;
 
     /** @param multiSet must have the same effect on each key as {@code set} */
@@ -70,6 +76,7 @@ public final class SetBatcher {
         return --batchesInFlight == 0 && !collected.isEmpty() ? takeBatch() : List.of();
     }
 
+    @GuardedBy("this")
     private List<Write> takeBatch() {
         var batch = collected;
         collected = new ArrayList<>();

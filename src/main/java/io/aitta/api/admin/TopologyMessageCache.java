@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
@@ -28,8 +29,11 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     private volatile io.aitta.proto.v1.Topology current = io.aitta.proto.v1.Topology.getDefaultInstance();
 
     // The last topology that was converted, and its message without node states. Caching them means that the partitions
-    // are converted once per topology epoch, not whenever a node fails. Guarded by this.
+    // are converted once per topology epoch, not whenever a node fails.
+    @GuardedBy("this")
     private @Nullable Topology converted;
+
+    @GuardedBy("this")
     private io.aitta.proto.v1.@Nullable Topology withoutStates;
 
     /** Creates the cache for a node that was never relocated, and so has no old addresses to hide. */

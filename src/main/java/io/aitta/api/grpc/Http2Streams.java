@@ -8,6 +8,7 @@ import static io.aitta.api.grpc.Http2Frames.PADDED;
 import static io.aitta.api.grpc.Http2Frames.RST_STREAM;
 import static io.aitta.api.grpc.Http2Frames.readInt;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import java.util.ArrayDeque;
@@ -127,14 +128,19 @@ final class Http2Streams {
         private boolean isRequestComplete;
         private boolean isResponseComplete;
 
-        // The request bytes that the handler has not consumed, and their charge including overhead. Guarded by this.
+        // The request bytes that the handler has not consumed, and their charge including overhead.
+        @GuardedBy("this")
         private long unconsumedPayload;
+
+        @GuardedBy("this")
         private long unconsumedCharge;
         /**
          * The sizes of the unsent messages. The engine keeps the whole array of a message until its last byte is sent.
          */
+        @GuardedBy("this")
         private final ArrayDeque<Integer> unsent = new ArrayDeque<>(2);
 
+        @GuardedBy("this")
         private long sentOfFirst;
 
         /** The account of the stream's connection. */

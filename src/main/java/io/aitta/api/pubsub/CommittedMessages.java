@@ -1,5 +1,6 @@
 package io.aitta.api.pubsub;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.partition.replica.PublicationHandler;
@@ -141,10 +142,13 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
          * Messages of entries that the local replica has applied, which this node has not broadcast and whose delivery
          * is not confirmed. Oldest first.
          */
+        @GuardedBy("this")
         private final ArrayDeque<Kept> kept = new ArrayDeque<>();
 
+        @GuardedBy("this")
         private final TreeMap<Long, CompletableFuture<Void>> waiters = new TreeMap<>();
         /** The highest {@code Published.sequence} whose delivery a primary has confirmed. */
+        @GuardedBy("this")
         private long confirmed;
         /**
          * The highest {@code Published.sequence} that was delivered to this node's subscribers, for dropping
@@ -205,7 +209,8 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
          */
         synchronized List<CompletableFuture<Void>> confirm(long sequence) {
             confirmed = Math.max(confirmed, sequence);
-            forgetWhile(entry -> entry.published().getSequence() <= confirmed);
+            long upTo = confirmed;
+            forgetWhile(entry -> entry.published().getSequence() <= upTo);
             var due = waiters.headMap(confirmed, true);
             var all = new ArrayList<>(due.values());
             due.clear();

@@ -2,6 +2,7 @@ package io.aitta.api.pubsub;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
@@ -36,8 +37,11 @@ public final class SubscriberCounts implements Broadcaster.Listener {
     private final long maxBytes;
     private final Map<NodeId, Node> nodes = new ConcurrentHashMap<>();
 
-    // Guarded by this, which also keeps the announcements in order.
+    // The lock also keeps the announcements in order.
+    @GuardedBy("this")
     private final Map<Subscriber, Integer> own = new HashMap<>();
+
+    @GuardedBy("this")
     private CompletableFuture<?> announced = CompletableFuture.completedFuture(null);
 
     /** @param maxBytes the memory limit for the names of all nodes' channels and patterns */
@@ -71,6 +75,7 @@ public final class SubscriberCounts implements Broadcaster.Listener {
         announce(all);
     }
 
+    @GuardedBy("this")
     private void announce(SubscriberChanges.Builder changes) {
         announced = broadcaster.send(Broadcast.newBuilder()
                 .setSubscribers(changes.setNode(self.value()))

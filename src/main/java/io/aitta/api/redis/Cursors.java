@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
@@ -104,14 +105,17 @@ public final class Cursors {
     private final Supplier<List<NodeId>> nodes;
     private final BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask;
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final Positions inProgress = new Positions();
+
+    @GuardedBy("this")
     private final Positions firstOrUsed = new Positions();
 
     /**
      * The number in the last cursor that was issued. It starts at a random value, so that cursors from before a restart
      * are not mistaken for new ones.
      */
+    @GuardedBy("this")
     private long lastNumber = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
 
     Cursors(NodeId self, Supplier<List<NodeId>> nodes, BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask) {

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
@@ -17,7 +18,8 @@ import java.util.Optional;
  * of the selected table's first partition, just as a script that calls TIME would. Thread-safe.
  */
 public final class TimeCommand {
-    /** This node's clock, for connections that cannot use a table's: see {@link #tableOf}. Guarded by {@code this}. */
+    /** This node's clock, for connections that cannot use a table's: see {@link #tableOf}. */
+    @GuardedBy("this")
     private final LogClock nodeClock = new LogClock(0);
 
     public Plan plan(Request request) {

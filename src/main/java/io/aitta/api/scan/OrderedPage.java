@@ -1,5 +1,6 @@
 package io.aitta.api.scan;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.KeyHash;
@@ -30,9 +31,12 @@ final class OrderedPage {
     private final ConcurrentSkipListMap<ByteString, Row> rows = new ConcurrentSkipListMap<>(ORDER);
 
     /** The last key that the merged page covers; null as long as no rows are known to follow the page. */
+    @GuardedBy("this")
     private @Nullable ByteString last;
 
+    @GuardedBy("this")
     private long bytes;
+
     private long chargedBytes;
 
     OrderedPage(int maxRows, int maxBytes, Reservation memory) {
@@ -86,6 +90,7 @@ final class OrderedPage {
         memory.onRelease(rows::clear);
     }
 
+    @GuardedBy("this")
     private boolean isBeyond(ByteString key) {
         return last != null && ORDER.compare(key, last) > 0;
     }

@@ -2,6 +2,7 @@ package io.aitta.api.scan;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.scan.SlotReader.Share;
@@ -38,6 +39,7 @@ public final class TableScan {
     /** Where the next read begins; null after the end of the scan. */
     private volatile @Nullable Cursor cursor;
 
+    @GuardedBy("this")
     private boolean releasesSnapshots;
 
     /**

@@ -2,6 +2,7 @@ package io.aitta.api.watch;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.common.Fingerprint;
@@ -80,6 +81,7 @@ final class PartitionReader {
      */
     private @Nullable ByteString next;
 
+    @GuardedBy("this")
     private String snapshot = "";
     /** The log index up to which changes were read. */
     private long index;
@@ -98,6 +100,8 @@ final class PartitionReader {
     private boolean ended;
     private long events;
     private long bytes;
+
+    @GuardedBy("this")
     private boolean closed;
 
     /**
@@ -359,6 +363,10 @@ final class PartitionReader {
 
     // ---- all data
 
+    private synchronized String snapshot() {
+        return snapshot;
+    }
+
     private CompletionStage<Void> scanInstead() {
         whole = true;
         position = null;
@@ -369,7 +377,7 @@ final class PartitionReader {
         if (needsBarrier) {
             return barrier().pass().thenAccept(this::setNewestTurn).thenCompose(passed -> scan());
         }
-        var query = new ScanQuery(selection, null, next, RECORD_ROWS, recordBytes(), false, snapshot, false, true);
+        var query = new ScanQuery(selection, null, next, RECORD_ROWS, recordBytes(), false, snapshot(), false, true);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenCompose(reply -> {

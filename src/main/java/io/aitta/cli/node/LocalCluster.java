@@ -1,5 +1,6 @@
 package io.aitta.cli.node;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.client.Endpoint;
@@ -52,9 +53,14 @@ public final class LocalCluster implements AutoCloseable {
             List.of("/bin/sh", "-c", "trap '' INT; exec \"$@\"", "aitta-node");
 
     private final List<NodePlan> plans;
+
+    @GuardedBy("this")
     private final Map<NodePlan, Process> processes = new LinkedHashMap<>();
+
     private final Thread hook = new Thread(this::stop, "aitta-quickstart-stop");
     private final Runnable afterwards;
+
+    @GuardedBy("this")
     private boolean stopped;
 
     /** @param afterwards runs once, after all nodes have stopped */
@@ -94,6 +100,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
+    @GuardedBy("this")
     private void start(NodePlan node, List<String> command) {
         var words = new ArrayList<>(WITHOUT_CTRL_C);
         words.addAll(command);

@@ -1,5 +1,6 @@
 package io.aitta.cli.text;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.util.function.Supplier;
@@ -21,10 +22,13 @@ public final class ProgressDisplay {
     private final PrintStream out;
     private final boolean terminal;
 
+    @GuardedBy("this")
     private String status = "";
     /** The number of rows above the cursor that the next status replaces. */
+    @GuardedBy("this")
     private long rows;
 
+    @GuardedBy("this")
     private long updatedNanos = System.nanoTime();
 
     public ProgressDisplay(PrintStream out, boolean terminal) {

@@ -1,5 +1,6 @@
 package io.aitta.client.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.Empty;
 import io.aitta.client.AittaException;
 import io.aitta.client.Endpoint;
@@ -72,7 +73,8 @@ public final class Transport implements AutoCloseable {
     private final Map<Endpoint, CallConnection> connections = new ConcurrentHashMap<>();
     private final Map<Endpoint, NodePipeline> pipelines = new ConcurrentHashMap<>();
     private final AtomicBoolean sweeping = new AtomicBoolean();
-    /** The connections for server streams, by node. Guarded by this map's monitor. */
+    /** The connections for server streams, by node. */
+    @GuardedBy("streamConnections")
     private final Map<Endpoint, List<StreamConnection>> streamConnections = new HashMap<>();
 
     private volatile boolean closed;

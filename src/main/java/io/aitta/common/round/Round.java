@@ -1,5 +1,6 @@
 package io.aitta.common.round;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -23,10 +24,12 @@ public final class Round {
 
     private final BooleanSupplier isLastTask;
 
-    /** The actions to run at the end of the round. Null after {@link #stopDeferring}. Guarded by this. */
+    /** The actions to run at the end of the round. Null after {@link #stopDeferring}. */
+    @GuardedBy("this")
     private @Nullable List<Runnable> actions = new ArrayList<>(0);
 
-    /** The first handoff among the actions, which is kept apart because it runs last. Guarded by this. */
+    /** The first handoff among the actions, which is kept apart because it runs last. */
+    @GuardedBy("this")
     private @Nullable Handoff handoff;
 
     /** @param isLastTask tells whether the round has no work after its current task */

@@ -1,5 +1,7 @@
 package io.aitta.kv.space;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+
 /**
  * Limits the memory of the large reads, or of the large writes, that a node has in progress. A small request can cause
  * a large reply or change, so the memory budget for client requests does not cover this memory. A claim always succeeds
@@ -18,6 +20,8 @@ public final class WorkMemory {
     }
 
     private final long maxBytes;
+
+    @GuardedBy("this")
     private long usedBytes;
 
     public WorkMemory(long maxBytes) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -40,7 +41,10 @@ public final class RaftTransport {
     private final LocalReplicas replicas;
     private final Supplier<Set<NodeId>> nodes;
     private final BiConsumer<NodeId, MessageBatch> network;
+
+    @GuardedBy("this")
     private final Map<NodeId, List<Envelope>> outbox = new HashMap<>();
+
     private final Runnable flush = this::flush;
 
     /** Starts the connections, and from now on tells the replicas when the health of a node changes. */

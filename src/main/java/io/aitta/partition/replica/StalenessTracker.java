@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +20,13 @@ final class StalenessTracker {
     }
 
     /** The evidence that the replica has reached, will reach next, and received last. Each may be null. */
+    @GuardedBy("this")
     private @Nullable Evidence reached;
 
+    @GuardedBy("this")
     private @Nullable Evidence awaited;
+
+    @GuardedBy("this")
     private @Nullable Evidence newest;
 
     /**
@@ -50,6 +55,7 @@ final class StalenessTracker {
         return reached != null && nowNanos - reached.sentNanos() <= maxStalenessNanos;
     }
 
+    @GuardedBy("this")
     private void advance(long applied) {
         while (awaited != null && awaited.index() <= applied) {
             reach(awaited);
@@ -58,6 +64,7 @@ final class StalenessTracker {
         }
     }
 
+    @GuardedBy("this")
     private void reach(Evidence evidence) {
         if (evidence.isNewerThan(reached)) {
             reached = evidence;

@@ -1,5 +1,6 @@
 package io.aitta.partition.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.NodeId;
 import io.aitta.common.round.Round;
@@ -86,9 +87,12 @@ final class DataConnection {
     /** Held while a message is delivered, so that the readers of an old and a new socket never deliver at once. */
     private final Object delivery = new Object();
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final ArrayDeque<Queued> queue = new ArrayDeque<>();
+
+    @GuardedBy("this")
     private long offeredBytes;
+
     private final SendQueues.Account sent;
 
     /** Null while there is no connection. Written under the lock. */
@@ -149,11 +153,13 @@ final class DataConnection {
         flushSoon();
     }
 
+    @GuardedBy("this")
     private void add(Queued next) {
         queue.add(next);
         count(next, next.bytes());
     }
 
+    @GuardedBy("this")
     private void count(Queued queued, long deltaBytes) {
         if (queued.isOffered()) {
             offeredBytes += deltaBytes;

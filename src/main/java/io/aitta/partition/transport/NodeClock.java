@@ -1,5 +1,6 @@
 package io.aitta.partition.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.kv.Evaluator;
 import java.time.Instant;
@@ -65,11 +66,13 @@ public final class NodeClock {
      * For each node whose clock seems to have jumped back, the monotonic time in milliseconds since which its messages
      * have been far behind its entry in {@link #others}. See {@link #SETBACK_MILLIS}.
      */
+    @GuardedBy("this")
     private final Map<NodeId, Long> behindSince = new HashMap<>();
     /**
      * This node's offset (wall clock minus monotonic clock, in milliseconds) before the last jump. It stands in for
      * another node's clock until two are known. Null if there was no jump, or if this node is alone.
      */
+    @GuardedBy("this")
     private @Nullable Long beforeJump;
     /** The lowest and the highest offset, in milliseconds, that the other nodes' clocks allow for this node. */
     private volatile long least = Long.MIN_VALUE;
@@ -210,6 +213,7 @@ public final class NodeClock {
      * Computes {@link #least} and {@link #most} from the median of all clocks. If there are two medians, the one closer
      * to this node's clock is used.
      */
+    @GuardedBy("this")
     private void updateLimits() {
         var clocks = new ArrayList<>(others.values());
         if (beforeJump != null && clocks.size() < 2) {

@@ -1,6 +1,7 @@
 package io.aitta.partition.transport;
 
 import com.google.common.primitives.Ints;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
@@ -107,7 +108,8 @@ public final class PeerConnections implements AutoCloseable {
     private final SendQueues sendQueues = new SendQueues(HeapShare.SEND_QUEUES.bytes());
     private final Map<NodeId, Inbound> inbound = new ConcurrentHashMap<>();
     private final Queue<Socket> unauthenticated = new ConcurrentLinkedQueue<>();
-    /** For each node id, the process id of the cluster member whose address was dialed last. Guarded by this. */
+    /** For each node id, the process id of the cluster member whose address was dialed last. */
+    @GuardedBy("this")
     private final Map<NodeId, Long> dialedMembers = new HashMap<>();
 
     // These three are set once, before any thread starts.

@@ -1,5 +1,6 @@
 package io.aitta.partition.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import java.util.List;
 import java.util.Map;
@@ -37,12 +38,22 @@ public final class RoundTrips {
 
     private static final class Peer {
         /** The send time of the last batch, by the peer's clock, minus its arrival time. */
+        @GuardedBy("this")
         private long offsetNanos;
 
+        @GuardedBy("this")
         private long samples;
+
+        @GuardedBy("this")
         private boolean isKnown;
+
+        @GuardedBy("this")
         private long periodBeganAtNanos;
+
+        @GuardedBy("this")
         private long lowest = NO_SAMPLE;
+
+        @GuardedBy("this")
         private long lowestBefore = NO_SAMPLE;
 
         Peer(long offsetNanos) {

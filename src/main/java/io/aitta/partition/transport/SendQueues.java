@@ -1,5 +1,6 @@
 package io.aitta.partition.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapPool;
 
 /**
@@ -32,8 +33,10 @@ final class SendQueues {
 
     /** The memory of one queue. */
     final class Account {
-        // Guarded by this.
+        @GuardedBy("this")
         private final HeapPool.Charge charge = pool.newCharge();
+
+        @GuardedBy("this")
         private boolean isClosed;
 
         /** Whether the queue may take a message. The last one that is admitted may exceed the limit. */

@@ -1,6 +1,7 @@
 package io.aitta.search.lucene;
 
 import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
@@ -31,8 +32,9 @@ final class Merges extends ConcurrentMergeScheduler {
 
     /**
      * Invariant: the index has one permit exactly while this number is positive. Its merges share the permit, because
-     * Lucene pauses a large merge until a smaller one has finished. Guarded by {@link #lock}.
+     * Lucene pauses a large merge until a smaller one has finished.
      */
+    @GuardedBy("lock")
     private int largeMerges;
 
     Merges(Semaphore permits, int graphBytesPerDocument) {

@@ -1,5 +1,6 @@
 package io.aitta.search.query;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.v1.ErrorReason;
@@ -52,9 +53,11 @@ final class Cursors {
     private final SecureRandom random = new SecureRandom();
 
     /** A cursor is absent while a page is being read, so only one thread uses it. */
+    @GuardedBy("this")
     private final Map<Long, Entry> cursors = new HashMap<>();
 
     /** The sum of the bytes of all cursors, including those that are being read. */
+    @GuardedBy("this")
     private long usedBytes;
 
     Cursors(long maxBytes, LongSupplier clock) {

@@ -1,5 +1,6 @@
 package io.aitta.search.service;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.search.indexer.PrefixMap;
 import java.util.Optional;
@@ -27,7 +28,8 @@ final class BackPressure {
     private volatile @Nullable Step step;
     private volatile @Nullable PrefixMap<?> lagging;
 
-    /** Completes when the back pressure ends, or has lasted for a while; null if nothing waits. Guarded by this. */
+    /** Completes when the back pressure ends, or has lasted for a while; null if nothing waits. */
+    @GuardedBy("this")
     private @Nullable CompletableFuture<Void> end;
 
     BackPressure(LongSupplier clock) {

@@ -2,6 +2,7 @@ package io.aitta.search.service;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -59,9 +60,11 @@ public final class SearchService implements BulkReader, AutoCloseable {
     /** The partitions whose files are being deleted. They get no indexer meanwhile. Added under this object's monitor. */
     private final Map<PartitionId, CompletableFuture<Void>> deletions = new ConcurrentHashMap<>();
 
-    /** Null until the first indexer starts. Guarded by this. */
+    /** Null until the first indexer starts. */
+    @GuardedBy("this")
     private @Nullable QueryRunner queries;
 
+    @GuardedBy("this")
     private boolean isClosed;
 
     /** @param borrowHeap is told how much of the row cache's heap the indexes need: their share, or 0 without indexes */

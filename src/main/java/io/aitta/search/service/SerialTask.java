@@ -1,5 +1,6 @@
 package io.aitta.search.service;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -12,14 +13,18 @@ final class SerialTask {
     private final ScheduledExecutorService threads;
     private final Runnable task;
 
+    @GuardedBy("this")
     private boolean isRunning;
 
     /** Whether a run is wanted that has not begun yet, and when. */
+    @GuardedBy("this")
     private boolean isWanted;
 
+    @GuardedBy("this")
     private long wantedNanos;
 
     /** The wanted run; null if there is none, or if it is scheduled only when the current run ends. */
+    @GuardedBy("this")
     private @Nullable Future<?> scheduled;
 
     /** @param threads must discard tasks after its shutdown, and not throw */
@@ -38,6 +43,7 @@ final class SerialTask {
         }
     }
 
+    @GuardedBy("this")
     private void schedule() {
         if (isWanted && !isRunning) {
             if (scheduled != null) {

@@ -1,5 +1,6 @@
 package io.aitta.storage.journal;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.Invariant;
 import io.aitta.proto.record.v1.DurableState;
 import io.aitta.proto.record.v1.HistoryChunk;
@@ -58,6 +59,7 @@ public final class History {
      * The {@code seen_millis} of the newest chunk that was removed since the replica started, in Unix milliseconds;
      * {@link Long#MIN_VALUE} if none was removed.
      */
+    @GuardedBy("this")
     private long removedMillis = Long.MIN_VALUE;
 
     /**

@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
 import com.google.common.util.concurrent.Uninterruptibles;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.sql.Connection;
@@ -61,6 +62,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     private volatile boolean closing;
     private volatile boolean isUntidy;
     /** The Slick database; null until a plugin needs it, because Slick takes long to load. */
+    @GuardedBy("this")
     private JdbcBackend.@Nullable JdbcDatabaseDef slick;
 
     SqlJournal(SqlDatabase database, JournalSettings settings, JournalMetrics metrics, Corruption corruption)

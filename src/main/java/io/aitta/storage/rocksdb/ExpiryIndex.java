@@ -3,6 +3,7 @@ package io.aitta.storage.rocksdb;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Iterables;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowBatch;
@@ -29,6 +30,7 @@ final class ExpiryIndex {
      * The buckets whose lower bound is exact: it is the key of the first entry, or the end of the index if that is
      * empty.
      */
+    @GuardedBy("this")
     private final BitSet exact = new BitSet();
 
     /**
@@ -38,6 +40,7 @@ final class ExpiryIndex {
     private final Object seekLock = new Object();
 
     /** Null unless a seek is in progress. */
+    @GuardedBy("this")
     private @Nullable Seek seek;
 
     /**

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -37,8 +38,14 @@ final class Reclaimer {
     private final CompactRangeOptions optionsOfAll = new CompactRangeOptions().setExclusiveManualCompaction(false);
 
     private final ThreadPoolExecutor thread;
+
+    @GuardedBy("this")
     private final List<KeyRange> waiting = new ArrayList<>();
+
+    @GuardedBy("this")
     private boolean reclaimsAll;
+
+    @GuardedBy("this")
     private boolean stopped;
 
     Reclaimer(RocksDB db) {

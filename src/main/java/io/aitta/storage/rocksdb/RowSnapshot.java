@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -45,11 +46,13 @@ final class RowSnapshot implements AutoCloseable {
 
     private RocksIterator rows;
     /** RocksDB's number for the set of files and memtables when the iterator was last renewed. */
+    @GuardedBy("this")
     private long superVersion;
     /**
      * Whether files with rows of this snapshot may have been removed from the store. Only the current iterator then
      * still has them, so it must not be renewed.
      */
+    @GuardedBy("this")
     private boolean keepsFiles;
 
     private byte @Nullable [] key;

@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -51,12 +52,20 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     private final int dataId;
     private final Sizes sizes;
 
-    // The following fields are guarded by this object's monitor, which is taken only inside the CloseGuard.
+    // This object's monitor is taken only inside the CloseGuard.
+    @GuardedBy("this")
     private State state = State.RECEIVING;
+
+    @GuardedBy("this")
     private ByteString lastKey = ByteString.EMPTY;
+
+    @GuardedBy("this")
     private long bytes;
+
+    @GuardedBy("this")
     private int files;
     /** The file that is being written; null before the first file, and between an ingestion and the next row. */
+    @GuardedBy("this")
     private @Nullable IncomingFile file;
 
     StagedSnapshot(Engine engine, RocksReplica replica, int dataId, Sizes sizes) {
@@ -91,6 +100,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     }
 
     /** Checks that the rows continue in ascending key order, and returns the highest key so far. */
+    @GuardedBy("this")
     private ByteString requireAscending(List<SnapshotRow> rows) {
         var order = ByteString.unsignedLexicographicalComparator();
         var previous = lastKey;
@@ -113,6 +123,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
         }
     }
 
+    @GuardedBy("this")
     private void writeToFile(List<SnapshotRow> rows) throws RocksDBException {
         if (file == null) {
             file = new IncomingFile(engine, dataId + "-" + ++files);
@@ -165,6 +176,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     }
 
     /** No flush is needed: rows that a crash brings back are removed when the store is opened. */
+    @GuardedBy("this")
     private void removeRows() throws RocksDBException {
         var rows = RowKeys.rowsOf(dataId, SlotRange.ALL);
         if (files > 0) {
@@ -177,6 +189,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
         }
     }
 
+    @GuardedBy("this")
     private void require(State expected, String otherwise) {
         replica.requireNotDropped();
         if (state == State.OVER || state == State.FAILED) {

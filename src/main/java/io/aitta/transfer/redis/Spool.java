@@ -1,5 +1,6 @@
 package io.aitta.transfer.redis;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -16,10 +17,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class Spool extends InputStream {
     private final FileChannel file;
+
+    @GuardedBy("this")
     private long readPosition;
+
+    @GuardedBy("this")
     private long writePosition;
 
     /** The exception that the reader gets after the last byte; null while more bytes may come. */
+    @GuardedBy("this")
     private @Nullable IOException end;
 
     Spool(Path directory) throws IOException {
@@ -56,6 +62,7 @@ final class Spool extends InputStream {
         }
     }
 
+    @GuardedBy("this")
     private boolean isReadable() {
         return readPosition < writePosition || end != null;
     }

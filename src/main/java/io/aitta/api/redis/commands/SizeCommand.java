@@ -1,5 +1,6 @@
 package io.aitta.api.redis.commands;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
@@ -50,8 +51,9 @@ public final class SizeCommand {
 
     /**
      * The scans in progress. The value is the result of the following scan, or null
-     * while nobody waits for one. Guarded by {@code this}.
+     * while nobody waits for one.
      */
+    @GuardedBy("this")
     private final Map<Count, @Nullable CompletableFuture<OptionalLong>> nextScans = new HashMap<>();
 
     /** @param estimates whether to reply with the estimate of a large table, instead of scanning it */

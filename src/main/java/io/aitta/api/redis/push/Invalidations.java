@@ -1,5 +1,6 @@
 package io.aitta.api.redis.push;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.redis.resp.Output;
@@ -21,8 +22,14 @@ final class Invalidations {
     private static final int KEY_OVERHEAD_BYTES = 96;
 
     private final BooleanSupplier isSubscribed;
+
+    @GuardedBy("this")
     private Reservation memory = Reservation.NONE;
+
+    @GuardedBy("this")
     private Set<ByteString> keys = new LinkedHashSet<>();
+
+    @GuardedBy("this")
     private boolean isEverything;
     /** Whether there is anything to send. Volatile, so that the connection can poll without taking the lock. */
     private volatile boolean isPending;
@@ -87,6 +94,7 @@ final class Invalidations {
         };
     }
 
+    @GuardedBy("this")
     private void clear() {
         keys = new LinkedHashSet<>();
         memory.resize(0);

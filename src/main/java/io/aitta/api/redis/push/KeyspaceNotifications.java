@@ -1,5 +1,6 @@
 package io.aitta.api.redis.push;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.NumberedDatabases;
@@ -30,6 +31,7 @@ public final class KeyspaceNotifications {
      * The tables that are followed, by the id of their first partition. That id differs if a table is dropped and
      * created again.
      */
+    @GuardedBy("this")
     private final Map<PartitionId, Table> tables = new HashMap<>();
     /**
      * The topology epoch at the last refresh that found subscribers; {@code Long.MAX_VALUE} while there are none. A
@@ -82,6 +84,7 @@ public final class KeyspaceNotifications {
         refresh();
     }
 
+    @GuardedBy("this")
     private void abort(Table table, String why) {
         if (tables.remove(table.feed.first, table)) {
             int closed = subscriptions.disconnectFromKeyspace(table.name);

@@ -1,5 +1,6 @@
 package io.aitta.api.redis.push;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.Tasks;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
@@ -52,6 +53,8 @@ final class PartitionFeed {
 
     private volatile long currentAtNanos;
     private volatile boolean isClosed;
+
+    @GuardedBy("this")
     private ChangeAccess.Asked pending = () -> {};
 
     /**

@@ -2,6 +2,7 @@ package io.aitta.api.redis.push;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
@@ -48,12 +49,16 @@ final class TableFeed {
     private final int recoveries;
     private final long createdNanos = System.nanoTime();
 
+    @GuardedBy("this")
     private final Map<PartitionId, PartitionFeed> feeds = new HashMap<>();
+
+    @GuardedBy("this")
     private final Set<PartitionId> starting = new HashSet<>();
     /**
      * The slots whose partitions' feeds have found their start index. If a partition has split and this node's topology
      * lacks the child, the child's slots are missing until {@link #startNow} is called with newer routes.
      */
+    @GuardedBy("this")
     private final BitSet covered = new BitSet();
 
     private volatile boolean isClosed;

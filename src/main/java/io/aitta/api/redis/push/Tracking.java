@@ -2,6 +2,7 @@ package io.aitta.api.redis.push;
 
 import com.google.common.collect.MultimapBuilder;
 import com.google.common.collect.SetMultimap;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
@@ -54,11 +55,15 @@ public final class Tracking {
     private final long maxBytes;
 
     private final Map<PartitionId, Table> tables = new HashMap<>();
+
+    @GuardedBy("this")
     private final Set<Tracker> broadcasts = new HashSet<>();
     /** For each key, the trackers whose clients may have cached it. The oldest key comes first, for eviction. */
+    @GuardedBy("this")
     private final SetMultimap<ByteString, Tracker> readers =
             MultimapBuilder.linkedHashKeys().hashSetValues(1).build();
 
+    @GuardedBy("this")
     private long bytes;
 
     /** @param memoryLimit the node's memory budget in bytes, of which the tracked keys may take an eighth */
@@ -216,16 +221,17 @@ public final class Tracking {
 
     // ---- keys ---------------------------------------------------------------------------------------------------
 
-    private void invalidate(Tracker tracker, ByteString key) {
+    private synchronized void invalidate(Tracker tracker, ByteString key) {
         forget(tracker, key);
         tracker.invalidate(key);
     }
 
-    private void invalidateAll(Tracker tracker) {
+    private synchronized void invalidateAll(Tracker tracker) {
         List.copyOf(tracker.keys).forEach(key -> forget(tracker, key));
         tracker.invalidateAll();
     }
 
+    @GuardedBy("this")
     private void forget(Tracker tracker, ByteString key) {
         if (tracker.keys.remove(key)) {
             readers.remove(key, tracker);
@@ -233,6 +239,7 @@ public final class Tracking {
         }
     }
 
+    @GuardedBy("this")
     private void charge(Tracker tracker, int delta) {
         bytes += delta;
         tracker.memory.add(delta);
@@ -320,6 +327,7 @@ public final class Tracking {
             }
         }
 
+        @GuardedBy("Tracking.this")
         private void changed(ByteString key) {
             if (readers.containsKey(key)) {
                 List.copyOf(readers.get(key)).stream()

@@ -1,6 +1,7 @@
 package io.aitta.kv.redis.scripts;
 
 import com.google.common.base.Ascii;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.Invariant;
@@ -32,6 +33,7 @@ final class ScriptEngine {
      */
     private static final int MAX_IDLE = Math.max(8, Runtime.getRuntime().availableProcessors());
 
+    @GuardedBy("IDLE")
     private static final ArrayDeque<ScriptEngine> IDLE = new ArrayDeque<>();
 
     private final Sandbox sandbox = new Sandbox(Map.of(

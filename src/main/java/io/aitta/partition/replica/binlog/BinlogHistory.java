@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.binlog;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.HistoryChunk;
@@ -46,7 +47,8 @@ public final class BinlogHistory implements ChangeLog.Source {
     private final History history;
     private final Rows rows;
     private final Corruption corruption;
-    /** Where recent reads began and ended, the oldest first. Guarded by {@code this}. */
+    /** Where recent reads began and ended, the oldest first. */
+    @GuardedBy("this")
     private final ArrayDeque<Hint> hints = new ArrayDeque<>(0);
 
     BinlogHistory(History history, Rows rows, Corruption corruption) {

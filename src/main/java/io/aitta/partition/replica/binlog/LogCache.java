@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.binlog;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapPool;
 import io.aitta.common.HeapShare;
 import io.aitta.raft.Entry;
@@ -31,7 +32,8 @@ public final class LogCache {
 
     private final HeapPool pool;
 
-    /** All cached entries, the oldest first, and some that their tails have dropped. Guarded by {@code this}. */
+    /** All cached entries, the oldest first, and some that their tails have dropped. */
+    @GuardedBy("this")
     private final Queue<Added> added = new ArrayDeque<>();
 
     public LogCache(HeapPool pool) {
@@ -44,14 +46,16 @@ public final class LogCache {
 
     /** The cached entries of one replica. They are consecutive. */
     public final class Tail {
-        // Guarded by the cache.
+        @GuardedBy("LogCache.this")
         private final TreeMap<Long, Entry> entries = new TreeMap<>();
+
         private final HeapPool.Charge charge = pool.newCharge();
 
         /**
          * Appends an entry, which must directly follow the last cached entry. After {@link #clear}, it may have any
          * index.
          */
+        @SuppressWarnings("GuardedBy") // Error Prone cannot see that the other tail belongs to the same cache.
         public void add(Entry entry) {
             synchronized (LogCache.this) {
                 entries.put(entry.index().value(), entry);
@@ -68,12 +72,14 @@ public final class LogCache {
             }
         }
 
+        @GuardedBy("LogCache.this")
         private void evictUpTo(long index) {
             while (!entries.isEmpty() && entries.firstKey() <= index) {
                 evictOldest();
             }
         }
 
+        @GuardedBy("LogCache.this")
         private void evictOldest() {
             charge.set(charge.bytes() - bytesOf(entries.pollFirstEntry().getValue()));
         }

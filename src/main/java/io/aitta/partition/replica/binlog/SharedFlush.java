@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.binlog;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.storage.rocksdb.Store;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -18,9 +19,11 @@ public final class SharedFlush {
     private static final Duration PAUSE = Duration.ofMillis(200);
 
     /** Completed by the next flush that begins; null if nobody waits. */
+    @GuardedBy("this")
     private @Nullable CompletableFuture<Void> next;
 
     /** Whether a flush or the pause after it is in progress. */
+    @GuardedBy("this")
     private boolean isBusy;
 
     /**

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.cold;
 
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
@@ -44,10 +45,16 @@ public final class IoThreads {
 
     private record Task(Priority priority, Runnable work) {}
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final ArrayDeque<Task> requests = new ArrayDeque<>();
+
+    @GuardedBy("this")
     private final ArrayDeque<Task> background = new ArrayDeque<>();
+
+    @GuardedBy("this")
     private int running;
+
+    @GuardedBy("this")
     private int runningInBackground;
 
     /** @param limit the maximum number of threads; at least 1 */
@@ -95,6 +102,7 @@ public final class IoThreads {
     }
 
     /** Dequeues the next task, and counts it as running. Returns null if no task may start now. */
+    @GuardedBy("this")
     private @Nullable Task next() {
         if (running == limit) {
             return null;

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.cold;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.kv.Trial;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.WorkMemory;
@@ -101,8 +102,10 @@ final class RowLoad {
     /** The number of groups of trials that are in a pass. */
     private final AtomicInteger groups = new AtomicInteger(1);
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final WorkMemory.Claim keyMemory;
+
+    @GuardedBy("this")
     private long keyBytes;
 
     /**

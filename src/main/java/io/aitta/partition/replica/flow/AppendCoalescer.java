@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.SizeLimits;
 import io.aitta.raft.Entry;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AppendCoalescer {
     /** The group that the log has not taken yet, and that later messages may join; null if there is none. */
+    @GuardedBy("this")
     private @Nullable Group open;
 
     /** Messages of one primary with consecutive entries. They have at most {@link SizeLimits#APPEND} bytes, unless there is only one. */

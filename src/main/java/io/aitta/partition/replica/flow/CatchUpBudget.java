@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import java.util.LinkedHashMap;
 import java.util.concurrent.TimeUnit;
@@ -22,6 +23,7 @@ public final class CatchUpBudget {
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /** The time of each partition's last read, the earliest first. */
+    @GuardedBy("this")
     private final LinkedHashMap<PartitionId, Long> lastReads = new LinkedHashMap<>();
 
     /** Records that a partition begins a binlog read now, and returns the maximum size of that read in bytes. */

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import java.util.Comparator;
 import java.util.TreeSet;
@@ -40,10 +41,14 @@ public final class ElectionQueue {
         RUNNING
     }
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final TreeSet<Ticket> waiting = new TreeSet<>(
             Comparator.<Ticket>comparingInt(ticket -> ticket.attempts).thenComparingLong(ticket -> ticket.arrival));
+
+    @GuardedBy("this")
     private long arrivals;
+
+    @GuardedBy("this")
     private int running;
 
     public Ticket newTicket(PartitionId partition) {
@@ -83,6 +88,7 @@ public final class ElectionQueue {
         }
     }
 
+    @GuardedBy("this")
     private void setState(Ticket ticket, State next) {
         if (ticket.state == State.WAITING) {
             waiting.remove(ticket);

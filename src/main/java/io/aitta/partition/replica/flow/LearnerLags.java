@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,9 +26,11 @@ public final class LearnerLags {
     private record Commit(long index, long nanos) {}
 
     /** The commit times of the entries that some learner lacks, the oldest first. */
+    @GuardedBy("this")
     private final ArrayList<Commit> commits = new ArrayList<>();
 
     /** For each learner, the last index that it is known to have acknowledged. */
+    @GuardedBy("this")
     private final Map<NodeId, Long> acknowledged = new HashMap<>(0);
 
     /**
@@ -56,6 +59,7 @@ public final class LearnerLags {
         }
     }
 
+    @GuardedBy("this")
     private void add(long index, long now) {
         Commit last = commits.isEmpty() ? null : commits.get(commits.size() - 1);
         if (last != null && index <= last.index()) {
@@ -72,6 +76,7 @@ public final class LearnerLags {
     }
 
     /** Merges the two adjacent commits whose merging causes the smallest error in a lag, relative to their age. */
+    @GuardedBy("this")
     private void mergeClosest(long now) {
         int best = 0;
         double leastError = Double.MAX_VALUE;

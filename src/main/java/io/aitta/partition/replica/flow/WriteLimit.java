@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -19,7 +20,10 @@ public final class WriteLimit {
     /** 0 if there is no limit. */
     private volatile long bytesPerSecond;
 
+    @GuardedBy("this")
     private long endsAtNanos;
+
+    @GuardedBy("this")
     private long nextBatchAtNanos;
 
     /** Sets or renews the limit; 0 lifts it. */
@@ -31,6 +35,7 @@ public final class WriteLimit {
         endsAtNanos = nowNanos + DURATION_NANOS;
     }
 
+    @GuardedBy("this")
     private boolean applies(long nowNanos) {
         return bytesPerSecond > 0 && nowNanos - endsAtNanos < 0;
     }

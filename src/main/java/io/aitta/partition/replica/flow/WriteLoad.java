@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.flow;
 
 import com.google.common.collect.EvictingQueue;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.Operations;
@@ -39,8 +40,14 @@ public final class WriteLoad {
 
     private final SlidingWindow<Totals> window = new SlidingWindow<>();
     private final Queue<Sample> samples = EvictingQueue.create(MAX_SAMPLES);
+
+    @GuardedBy("this")
     private long busyNanos;
+
+    @GuardedBy("this")
     private long writes;
+
+    @GuardedBy("this")
     private long sampledPeriod = Long.MIN_VALUE;
 
     public synchronized void worked(long nanos) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
@@ -25,6 +26,8 @@ public final class WritePacer {
     private static final Duration SAMPLE_INTERVAL = Duration.ofMillis(200);
 
     private volatile double backlog;
+
+    @GuardedBy("this")
     private long nextBatchAtNanos;
 
     /** Samples the store's backlog until the actor system terminates. */

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.flow;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
@@ -33,13 +34,23 @@ public final class WriteThrottle {
     private static final double PROGRESS = 0.995;
 
     private volatile Optional<NodeId> learner = Optional.empty();
+
+    @GuardedBy("this")
     private Term term = Term.ZERO;
+
+    @GuardedBy("this")
     private long endsAtNanos;
+
+    @GuardedBy("this")
     private long checkAtNanos;
+
+    @GuardedBy("this")
     private OptionalLong lastLag = OptionalLong.empty();
     /** How much writes are slowed down, from 0 to 1. */
+    @GuardedBy("this")
     private double pressure;
 
+    @GuardedBy("this")
     private long nextBatchAtNanos;
 
     /** Starts or extends the throttling. Does nothing unless this replica is primary and the node is its learner. */

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.host;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.Replica;
@@ -30,10 +31,12 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
     private final ActorSystem<?> system;
     private final NodeId self;
 
-    /** The messages that have arrived before the region was started, in order. Guarded by this. */
+    /** The messages that have arrived before the region was started, in order. */
+    @GuardedBy("this")
     private final List<ShardingEnvelope<Replica.Command>> early = new ArrayList<>();
 
-    /** This node's shard region; null until {@link #start} has been called. Guarded by this. */
+    /** This node's shard region; null until {@link #start} has been called. */
+    @GuardedBy("this")
     private @Nullable ActorRef<ShardingEnvelope<Replica.Command>> region;
 
     public ReplicaEntities(ActorSystem<?> system, NodeId self) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.reads;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.PartitionId;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
@@ -87,11 +88,13 @@ final class OpenScans {
     private final long keepNanos;
     private final LongSupplier nanoTime;
     /** The snapshots by number. Among those that are not in use, the one that was unused for longest is first. */
+    @GuardedBy("this")
     private final Map<Long, Snapshot> snapshots = new LinkedHashMap<>();
     /**
      * The number of the newest snapshot. Numbers start at a random value, so that a cursor from an earlier process does
      * not name a snapshot of this process.
      */
+    @GuardedBy("this")
     private long lastNumber = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
     OpenScans(int max, Duration keep, LongSupplier nanoTime) {
@@ -140,6 +143,7 @@ final class OpenScans {
         keep(snapshot, Math.min(keepNanos, KEEP_FINISHED.toNanos()));
     }
 
+    @GuardedBy("this")
     private void keep(Snapshot snapshot, long nanos) {
         snapshot.inUse = false;
         if (snapshot.isRemoved) {
@@ -175,10 +179,12 @@ final class OpenScans {
         return snapshots.size();
     }
 
+    @GuardedBy("this")
     private Optional<Snapshot> oldest(Predicate<Snapshot> which) {
         return snapshots.values().stream().filter(which).findFirst();
     }
 
+    @GuardedBy("this")
     private void endAll(Predicate<Snapshot> which) {
         for (var snapshot : new ArrayList<>(snapshots.values())) {
             if (which.test(snapshot)) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.snapshot;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.config.Settings;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
@@ -206,6 +207,7 @@ public final class SnapshotLimits {
          */
         static final long BURST_NANOS = 20_000_000;
 
+        @GuardedBy("this")
         private long freeAt = Long.MIN_VALUE;
 
         private Pace() {}

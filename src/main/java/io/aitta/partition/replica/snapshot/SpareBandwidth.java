@@ -1,5 +1,6 @@
 package io.aitta.partition.replica.snapshot;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -32,9 +33,13 @@ public final class SpareBandwidth {
     private static final long INCREASE_BYTES_PER_SECOND = 2 << 20;
 
     private final Clients clients;
+
+    @GuardedBy("this")
     private long bytesPerSecond = MAX_BYTES_PER_SECOND;
+
     private long work;
     /** When the rate was last adjusted; null before the first adjustment. */
+    @GuardedBy("this")
     private @Nullable Long adjustedAtNanos;
 
     SpareBandwidth(Clients clients) {
@@ -49,6 +54,7 @@ public final class SpareBandwidth {
         return bytesPerSecond;
     }
 
+    @GuardedBy("this")
     private long nextRate() {
         long before = work;
         work = clients.work();

@@ -12,6 +12,14 @@ public interface TopologySource {
     Topology current();
 
     /**
+     * Whether a node's ports may be closed, even if {@link #current} still shows the node as up: the node is stopping,
+     * or seems to have been killed.
+     */
+    default boolean mayBeGone(String node) {
+        return false;
+    }
+
+    /**
      * Subscribes to topology changes. Changes in quick succession may be coalesced.
      *
      * @param listener called by any thread; must not block

@@ -63,6 +63,15 @@ public interface ClusterHealth {
         return isConnected(node) && !isStuck(node, partition);
     }
 
+    /**
+     * Whether the node's replication connection was closed, and the node has not reconnected. This is the first sign
+     * of a killed process. The node still counts as connected for a grace period, so that a reset connection causes no
+     * election. Listeners are not told of a change.
+     */
+    default boolean isConnectionClosed(NodeId node) {
+        return false;
+    }
+
     /** The address of the node's actor system; empty if it is not a member. */
     Optional<String> addressOf(NodeId node);
 

@@ -77,6 +77,9 @@ public final class HealthMonitor implements ClusterHealth {
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<NodeId>> nodeListeners = new CopyOnWriteArrayList<>();
 
+    /** See {@link #isConnectionClosed}. */
+    private final Set<NodeId> closed = ConcurrentHashMap.newKeySet();
+
     /** The nodes whose machines refused the last attempt to connect; see {@link #dialed}. */
     private final Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
 
@@ -144,6 +147,11 @@ public final class HealthMonitor implements ClusterHealth {
     @Override
     public boolean isConnected(NodeId node) {
         return verdict(node).isConnected();
+    }
+
+    @Override
+    public boolean isConnectionClosed(NodeId node) {
+        return closed.contains(node);
     }
 
     @Override
@@ -236,6 +244,7 @@ public final class HealthMonitor implements ClusterHealth {
         var peer = new Peer(peerProcess, heartbeat);
         heardAt.put(node, nanos.getAsLong());
         justLost.remove(node);
+        closed.remove(node);
         var before = peers.put(node, peer);
         if (before == null || before.process() != peerProcess || !heartbeat.hasSameStateAs(before.heartbeat())) {
             evaluate();
@@ -244,7 +253,12 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    /** The connection from a node has closed or timed out. */
+    /** The connection from a node has just closed. Takes no lock, because clients ask for the node within milliseconds. */
+    public void connectionClosed(NodeId node) {
+        closed.add(node);
+    }
+
+    /** The connection from a node has timed out, or has stayed closed for the grace period. */
     public synchronized void lost(NodeId node) {
         if (peers.remove(node) != null) {
             justLost.put(node, heardAt.remove(node));

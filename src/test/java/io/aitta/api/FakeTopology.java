@@ -11,13 +11,21 @@ import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
 /** A topology that changes when a test says so. */
 public final class FakeTopology implements TopologySource {
+    public volatile Set<String> mayBeGone = Set.of();
+
     public final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
     private volatile Topology current = Topology.getDefaultInstance();
+
+    @Override
+    public boolean mayBeGone(String node) {
+        return mayBeGone.contains(node);
+    }
 
     @Override
     public Topology current() {

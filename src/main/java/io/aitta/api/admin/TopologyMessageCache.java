@@ -55,6 +55,12 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     }
 
     @Override
+    public boolean mayBeGone(String node) {
+        var id = new NodeId(node);
+        return health.isConnectionClosed(id) || health.isStopping(id);
+    }
+
+    @Override
     public Subscription subscribe(Consumer<io.aitta.proto.v1.Topology> listener) {
         listeners.add(listener);
         return () -> listeners.remove(listener);

@@ -489,6 +489,9 @@ public final class PeerConnections implements AutoCloseable {
         } catch (SocketTimeoutException silence) {
             isSilent = true;
         } finally {
+            if (!isSilent && inbound.get(node) == connection) {
+                health.connectionClosed(node);
+            }
             close(socket);
             ended(node, connection, isSilent);
         }

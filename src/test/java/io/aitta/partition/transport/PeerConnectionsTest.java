@@ -46,6 +46,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -138,6 +139,23 @@ class PeerConnectionsTest {
                 "n1 knows that n2 is gone",
                 Duration.ofSeconds(10),
                 () -> !one.health().isConnected(N2) && one.health().hasExited(N2, 2));
+    }
+
+    @Test
+    void aClosedConnectionIsKnownBeforeItsNodeIsLostAndUntilTheNodeIsBack() throws Exception {
+        var one = open(N1, 1);
+        var two = open(N2, 2);
+        connect(one, two);
+        var wasClosedWhenLost = new CompletableFuture<Boolean>();
+        one.health().onNodeChanged(node -> {
+            if (!one.health().heartbeatFor(N2).hearsYou()) {
+                wasClosedWhenLost.complete(one.health().isConnectionClosed(N2));
+            }
+        });
+        two.connections().close();
+        assertThat(wasClosedWhenLost).succeedsWithin(Duration.ofSeconds(20)).isEqualTo(true);
+        connect(one, open(N2, 3));
+        assertThat(one.health().isConnectionClosed(N2)).isFalse();
     }
 
     @Test

@@ -104,9 +104,10 @@ public final class Sentinel {
         MasterName.all(routing).forEach(name -> {
             var view = viewOf(request, routing, name);
             if (view.master() != null) {
+                boolean isDown = routing.isCutOff() || mayBeGone(request, view.master());
                 masters.put(
                         "master" + masters.size(),
-                        "name=" + name + ",status=" + (routing.isCutOff() ? "sdown" : "ok") + ",address="
+                        "name=" + name + ",status=" + (isDown ? "sdown" : "ok") + ",address="
                                 + view.master().endpoint() + ",slaves="
                                 + view.replicas().size() + ",sentinels=" + sentinels);
             }
@@ -150,7 +151,7 @@ public final class Sentinel {
             case "REPLICAS", "SLAVES" -> {
                 var view = view(request, routing);
                 yield Reply.of(view.replicas().stream()
-                        .map(replica -> replica(replica, view.knownMaster()))
+                        .map(replica -> replica(request, replica, view.knownMaster()))
                         .toList());
             }
             case "SENTINELS" -> {
@@ -159,7 +160,9 @@ public final class Sentinel {
                         .map(other -> instance(
                                 other.name(),
                                 other,
-                                routing.isReachable(other.id()) ? "sentinel" : "s_down,sentinel,disconnected"))
+                                routing.isReachable(other.id()) && !mayBeGone(request, other)
+                                        ? "sentinel"
+                                        : "s_down,sentinel,disconnected"))
                         .toList());
             }
             case "CKQUORUM" -> {
@@ -193,6 +196,14 @@ public final class Sentinel {
         }
     }
 
+    /**
+     * Whether a node must be flagged as disconnected. The flag cannot wait for the topology: node-redis asks once, right
+     * after losing its connection, and then tries an address without the flag forever.
+     */
+    private static boolean mayBeGone(Request request, Member node) {
+        return request.services.node().topology().mayBeGone(node.id());
+    }
+
     private static String self(Request request) {
         return request.services.node().self().value();
     }
@@ -218,7 +229,9 @@ public final class Sentinel {
     private static Map<String, String> master(Request request, RoutingTable routing, String name) {
         var view = viewOf(request, routing, name);
         long others = others(request, routing).count();
-        var fields = instance(name, view.knownMaster(), routing.isCutOff() ? "s_down,master" : "master");
+        // Not s_down: redis-py would fail with MasterNotFoundError, although a stopping master still serves.
+        String flags = mayBeGone(request, view.knownMaster()) ? "master,disconnected" : "master";
+        var fields = instance(name, view.knownMaster(), routing.isCutOff() ? "s_down," + flags : flags);
         fields.put("role-reported", "master");
         fields.put("num-slaves", "" + view.replicas().size());
         fields.put("num-other-sentinels", "" + others);
@@ -226,8 +239,9 @@ public final class Sentinel {
         return fields;
     }
 
-    private static Map<String, String> replica(Member replica, Member master) {
-        var fields = instance(replica.endpoint(), replica, "slave");
+    private static Map<String, String> replica(Request request, Member replica, Member master) {
+        var fields = instance(
+                replica.endpoint(), replica, mayBeGone(request, replica) ? "s_down,slave,disconnected" : "slave");
         fields.put("role-reported", "slave");
         fields.put("master-link-status", "ok");
         fields.put("master-host", master.host());

@@ -18,6 +18,7 @@ import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,6 +55,7 @@ class SentinelPortTest {
 
     @AfterEach
     void disconnect() {
+        open.topology.mayBeGone = Set.of();
         sentinel.close();
         redis.close();
     }
@@ -88,6 +90,19 @@ class SentinelPortTest {
                 .doesNotContain("role");
         assertThat(sentinel.call("ROLE")).isEqualTo(List.of("sentinel", List.of("default", "mymaster")));
         assertThat(redis.call("INFO", "server")).asString().contains("redis_mode:standalone");
+    }
+
+    @Test
+    void aNodeThatMayBeGoneIsFlaggedInEveryRoleBeforeTheTopologyChanges() {
+        assertThat(sentinel.call("SENTINEL", "master", "mymaster")).asList().containsSequence("flags", "master");
+        open.topology.mayBeGone = Set.of("n1", "n2");
+        assertThat(sentinel.call("SENTINEL", "master", "mymaster")).asList().contains("master,disconnected");
+        assertThat(sentinel.call("SENTINEL", "masters")).asString().contains("master,disconnected");
+        assertThat(sentinel.call("SENTINEL", "replicas", "mymaster")).asString().contains("s_down,slave,disconnected");
+        assertThat(sentinel.call("SENTINEL", "sentinels", "mymaster"))
+                .asString()
+                .contains("sentinel,disconnected");
+        assertThat(sentinel.call("INFO")).asString().contains("status=sdown");
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.aitta.node;
 import io.aitta.common.HeapShare;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.resources.RoleLog;
 import io.aitta.proto.record.v1.MembershipReport;
 import java.time.Duration;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -14,6 +15,14 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
         measureHeap();
         startAgent(gauges);
         registerMeters(gauges);
+        summarizeRoleChanges();
+    }
+
+    private void summarizeRoleChanges() {
+        var roleLog = base.replicas().resources().roleLog();
+        var system = link.system();
+        system.scheduler().scheduleWithFixedDelay(RoleLog.TICK, RoleLog.TICK, roleLog::tick, system.executionContext());
+        system.classicSystem().registerOnTermination((Runnable) roleLog::flush);
     }
 
     private void startAgent(StorageGauges gauges) {

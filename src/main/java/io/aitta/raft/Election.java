@@ -2,6 +2,7 @@ package io.aitta.raft;
 
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
+import io.aitta.raft.RoleChange.Reason;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -119,16 +120,16 @@ final class Election {
     void onPreVote(NodeId from, PeerMessage.PreVote preVote, Ready ready, long now) {
         if (raft.isPrimary() && state.term().isOfEarlierRecoveryEpochThan(preVote.term())) {
             // A forced recovery took place while this replica was unreachable.
-            raft.becomeSecondary(Optional.empty());
+            raft.becomeSecondary(Optional.empty(), Reason.FORCED_RECOVERY.cause(), ready);
         }
         if (raft.isKnownPrimary(from)) {
             // The primary is asking for votes, so it must have restarted and lost its role.
-            raft.losePrimary(now);
+            raft.losePrimary(Reason.PRIMARY_CAMPAIGNS.cause(from), now);
         } else if (raft.knownPrimary().isPresent() && preVote.lastTerm().isNewerThan(state.term())) {
             // An entry of a newer term proves that the known primary, which may be this replica, has had a successor.
             // Nobody else may be left to say so: the replicas that this one knows may have moved to other nodes. A
             // newer term alone proves nothing, because the sender may be a failed candidate that has left the group.
-            raft.becomeSecondary(Optional.empty());
+            raft.becomeSecondary(Optional.empty(), Reason.NEWER_TERM.cause(from), ready);
             schedule(now);
         }
         boolean granted = preVote.term().compareTo(state.term()) >= 0
@@ -192,7 +193,8 @@ final class Election {
             supportedRival = granted ? from : null;
         }
         if (newTerm) {
-            raft.becomeSecondary(Optional.empty());
+            var reason = request.transfer() ? Reason.TRANSFER_TO : Reason.OTHER_CANDIDATE;
+            raft.becomeSecondary(Optional.empty(), reason.cause(from), ready);
         }
         if (!raft.isPrimary() && raft.knownPrimary().isEmpty()) {
             schedule(now + (granted ? config.electionRetryNanos() : 0));
@@ -257,6 +259,7 @@ final class Election {
         if (raft.role() != Status.Role.SECONDARY || raft.knownPrimary().isPresent()) {
             return;
         }
+        raft.setCampaignCause(Reason.SPLIT.cause());
         if (isFavorite) {
             eagerUntil = now + config.leaseNanos();
             electionAt = now;
@@ -268,7 +271,7 @@ final class Election {
     void onResigned(NodeId from, PeerMessage.Resigned resigned, long now) {
         if (resigned.term().equals(state.term()) && raft.isKnownPrimary(from)) {
             releasePromise();
-            raft.losePrimary(now);
+            raft.losePrimary(Reason.PRIMARY_RESIGNED.cause(from), now);
         }
     }
 
@@ -362,7 +365,7 @@ final class Election {
     }
 
     private void startPreVote(Ready ready, long now) {
-        raft.becomePreCandidate();
+        raft.becomePreCandidate(ready);
         votes.clear();
         votes.add(self);
         if (now < eagerUntil) {
@@ -388,7 +391,7 @@ final class Election {
     }
 
     void onPreVoteReply(NodeId from, PeerMessage.PreVoteReply reply, Ready ready, long now) {
-        if (raft.enterIfNewer(reply.term(), ready, now) || raft.role() != Status.Role.PRE_CANDIDATE) {
+        if (raft.enterIfNewer(from, reply.term(), ready, now) || raft.role() != Status.Role.PRE_CANDIDATE) {
             return;
         }
         noteCommitted(reply.committedTerm(), reply.committed());
@@ -433,12 +436,13 @@ final class Election {
         boolean isAble = state.membership().isVoter(self) && state.voteLost().isEmpty();
         if (fromPrimary && isAble && raft.role() == Status.Role.SECONDARY) {
             releasePromise();
+            raft.setCampaignCause(Reason.TRANSFER_FROM.cause(from));
             startElection(true, ready, now);
         }
     }
 
     private void startElection(boolean transfer, Ready ready, long now) {
-        raft.becomeCandidate();
+        raft.becomeCandidate(ready);
         awaitedVoters.clear();
         awaitedVoters.addAll(transfer ? state.membership().voters() : votes);
         votes.clear();
@@ -456,7 +460,7 @@ final class Election {
     }
 
     void onVoteReply(NodeId from, PeerMessage.VoteReply reply, Ready ready, long now) {
-        if (raft.enterIfNewer(reply.term(), ready, now) || raft.role() != Status.Role.CANDIDATE) {
+        if (raft.enterIfNewer(from, reply.term(), ready, now) || raft.role() != Status.Role.CANDIDATE) {
             return;
         }
         if (!reply.granted() && (awaitedVoters.contains(from) || ++rejections > MAX_IGNORED_REJECTIONS)) {

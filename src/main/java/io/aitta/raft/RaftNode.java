@@ -4,6 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
+import io.aitta.raft.RoleChange.Cause;
+import io.aitta.raft.RoleChange.Kind;
+import io.aitta.raft.RoleChange.Reason;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -67,6 +70,9 @@ public final class RaftNode {
     private LogIndex announcedCommit = LogIndex.ZERO;
     /** The state that only a primary has; null in every other role. */
     private @Nullable PrimaryRole primary;
+
+    /** Why this replica campaigns, or would campaign. Used only for {@link RoleChange}. */
+    private Cause campaignCause = Reason.STARTED.cause();
 
     private boolean persisting;
     /** See {@link Input.StoreFlushed#snapshotTo}. Never after the checkpoint. */
@@ -311,7 +317,7 @@ public final class RaftNode {
         if (message instanceof PeerMessage.Append append) {
             entries.onAppend(from, append, ready, now);
         } else if (message instanceof PeerMessage.AppendReply reply) {
-            if (!enterIfNewer(reply.term(), ready, now) && isOfMyTerm(reply)) {
+            if (!enterIfNewer(from, reply.term(), ready, now) && isOfMyTerm(reply)) {
                 primary().onReply(from, reply, ready, now);
             }
         } else if (message instanceof PeerMessage.PreVote preVote) {
@@ -361,7 +367,7 @@ public final class RaftNode {
             var vote = isNew ? Optional.of(from) : state.votedFor().or(() -> Optional.of(from));
             ready.events().add(new BinlogEvent.BallotCast(term, vote, leaseNanos));
         }
-        becomeSecondary(Optional.of(from));
+        becomeSecondary(Optional.of(from), Reason.OTHER_PRIMARY.cause(from), ready);
         election.resetBackoff();
         long promised = rules.promisedNanos(leaseNanos, config.leaseNanos());
         election.promiseUntil(now + promised + config.driftNanos());
@@ -417,12 +423,12 @@ public final class RaftNode {
     // ---- roles --------------------------------------------------------------------------------------------------
 
     /** Advances to a newer term seen in a peer's response, without voting in it. */
-    boolean enterIfNewer(Term term, Ready ready, long now) {
+    boolean enterIfNewer(NodeId from, Term term, Ready ready, long now) {
         if (!term.isNewerThan(state.term())) {
             return false;
         }
         ready.events().add(ballot(term, Optional.empty()));
-        becomeSecondary(Optional.empty());
+        becomeSecondary(Optional.empty(), Reason.NEWER_TERM.cause(from), ready);
         election.schedule(now);
         return true;
     }
@@ -435,16 +441,31 @@ public final class RaftNode {
         return new BinlogEvent.BallotCast(term, vote, state.ballot().leaseNanos());
     }
 
-    void becomePreCandidate() {
+    void setCampaignCause(Cause cause) {
+        campaignCause = cause;
+    }
+
+    private void reportCampaign(Ready ready) {
+        if (role == Status.Role.SECONDARY) {
+            ready.roleChanges().add(new RoleChange(Kind.CAMPAIGNS, state.term(), campaignCause));
+        }
+    }
+
+    void becomePreCandidate(Ready ready) {
+        // A replica that knows a primary campaigns only if that primary is suspected.
+        knownPrimary.map(Reason.PRIMARY_UNREACHABLE::cause).ifPresent(this::setCampaignCause);
+        reportCampaign(ready);
         role = Status.Role.PRE_CANDIDATE;
     }
 
-    void becomeCandidate() {
+    void becomeCandidate(Ready ready) {
+        reportCampaign(ready);
         role = Status.Role.CANDIDATE;
         knownPrimary = Optional.empty();
     }
 
     void becomePrimary(Term term, List<Ready.Outgoing> out, Ready ready, long now) {
+        ready.roleChanges().add(new RoleChange(Kind.WINS, term, campaignCause));
         role = Status.Role.PRIMARY;
         knownPrimary = Optional.of(self);
         isPrimarySuspected = false;
@@ -454,7 +475,14 @@ public final class RaftNode {
         primary.begin(out, ready, now);
     }
 
-    void becomeSecondary(Optional<NodeId> of) {
+    void becomeSecondary(Optional<NodeId> of, Cause cause, Ready ready) {
+        if (role != Status.Role.SECONDARY) {
+            ready.roleChanges()
+                    .add(new RoleChange(isPrimary() ? Kind.STEPS_DOWN : Kind.WITHDRAWS, state.term(), cause));
+        }
+        if (of.isEmpty()) {
+            campaignCause = cause;
+        }
         role = Status.Role.SECONDARY;
         primary = null;
         knownPrimary = of;
@@ -463,7 +491,8 @@ public final class RaftNode {
     }
 
     /** The known primary has resigned, restarted or become unreachable. */
-    void losePrimary(long now) {
+    void losePrimary(Cause cause, long now) {
+        campaignCause = cause;
         knownPrimary = Optional.empty();
         election.schedule(now);
     }
@@ -514,7 +543,7 @@ public final class RaftNode {
     private void wakeUp(long due, Ready ready, long now) {
         if (primary != null && primary.wakeUp(due, ready, now)) {
             // The primary transfer has failed, and the lease cannot be renewed in this term. A new term is needed.
-            becomeSecondary(Optional.empty());
+            becomeSecondary(Optional.empty(), Reason.TRANSFER_FAILED.cause(), ready);
             election.releasePromise();
             election.scheduleAt(now);
         }
@@ -534,7 +563,7 @@ public final class RaftNode {
         if (primary != null) {
             primary.peerLost(peer, now);
         } else if (isKnownPrimary(peer)) {
-            losePrimary(now);
+            losePrimary(Reason.PRIMARY_UNREACHABLE.cause(peer), now);
         }
     }
 
@@ -580,7 +609,7 @@ public final class RaftNode {
     private void join(Term atLeast, Ready ready) {
         if (state.isBlank() && atLeast.isNewerThan(state.term())) {
             ready.events().add(ballot(atLeast, Optional.empty()));
-            becomeSecondary(Optional.empty());
+            becomeSecondary(Optional.empty(), Reason.STARTED.cause(), ready);
         }
     }
 
@@ -596,7 +625,7 @@ public final class RaftNode {
         } else if (state.membership().voters().equals(List.of(self))) {
             ready.decline(Effect.Reason.ALREADY_RECOVERED, self + " is the only voter already");
         } else {
-            becomeSecondary(Optional.empty());
+            becomeSecondary(Optional.empty(), Reason.FORCED_RECOVERY.cause(), ready);
             election.scheduleAt(now);
             var term = (after.isNewerThan(state.term()) ? after : state.term())
                     .inNextRecoveryEpoch(state.log().lastTerm());
@@ -639,7 +668,7 @@ public final class RaftNode {
     private void install(LogIndex index, Term term, Membership membership, Ready ready, long now) {
         if (term.isNewerThan(state.term())) {
             ready.events().add(ballot(term, Optional.empty()));
-            becomeSecondary(Optional.empty());
+            becomeSecondary(Optional.empty(), Reason.NEWER_SNAPSHOT.cause(), ready);
             election.schedule(now, membership);
         }
         ready.events().add(new BinlogEvent.SnapshotInstalled(index, term, membership));

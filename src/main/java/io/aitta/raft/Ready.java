@@ -24,6 +24,7 @@ public final class Ready {
     private final List<BinlogEvent> events = new ArrayList<>(0);
     private final List<Outgoing> late = new ArrayList<>(0);
     private final List<Effect> effects = new ArrayList<>(0);
+    private final List<RoleChange> roleChanges = new ArrayList<>(0);
 
     public List<Effect> before() {
         return before;
@@ -44,6 +45,10 @@ public final class Ready {
 
     public List<Effect> effects() {
         return effects;
+    }
+
+    public List<RoleChange> roleChanges() {
+        return roleChanges;
     }
 
     /** Sends a message as soon as the events are durable. */

@@ -19,6 +19,7 @@ final class Bench {
 
     final List<Ready.Outgoing> sent = new ArrayList<>();
     final List<Effect> effects = new ArrayList<>();
+    final List<RoleChange> roleChanges = new ArrayList<>();
     final List<BinlogEvent> persisted = new ArrayList<>();
     /** The commands of the applied entries. */
     final List<Command> applied = new ArrayList<>();
@@ -176,6 +177,7 @@ final class Bench {
 
     private void carryOut(Ready ready) {
         effects.addAll(ready.before());
+        roleChanges.addAll(ready.roleChanges());
         sent.addAll(ready.early());
         ready.events().forEach(state::evolve);
         persisted.addAll(ready.events());

@@ -109,6 +109,9 @@ final class RaftDriver {
 
     private void finish(Ready ready) {
         send(ready.late());
+        for (var change : ready.roleChanges()) {
+            local.resources().roleLog().add(id, change);
+        }
         ready.effects().forEach(effects::perform);
     }
 

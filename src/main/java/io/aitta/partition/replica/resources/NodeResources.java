@@ -38,6 +38,7 @@ public final class NodeResources {
     private final SharedFlush sharedFlush = new SharedFlush();
     private final CatchUpBudget catchUp = new CatchUpBudget();
     private final ElectionQueue elections = new ElectionQueue();
+    private final RoleLog roleLog = new RoleLog();
     private final Corruption corruption = new Corruption();
     private final ReplicaCounters counters = new ReplicaCounters();
 
@@ -135,6 +136,10 @@ public final class NodeResources {
     /** Limits the concurrent elections. */
     public ElectionQueue elections() {
         return elections;
+    }
+
+    public RoleLog roleLog() {
+        return roleLog;
     }
 
     public ReplicaCounters counters() {

@@ -90,6 +90,7 @@
             <include>io/aitta/common/Backoff.*</include>
             <include>io/aitta/common/KeyHash.*</include>
             <include>io/aitta/common/Slot*</include>
+            <include>io/aitta/common/TrustFile.*</include>
             <include>io/aitta/common/Zones.*</include>
             <include>io/aitta/proto/**</include>
           </includes>
@@ -133,6 +134,7 @@
                 <include>io/aitta/common/Backoff.*</include>
                 <include>io/aitta/common/KeyHash.*</include>
                 <include>io/aitta/common/Slot*</include>
+                <include>io/aitta/common/TrustFile.*</include>
                 <include>io/aitta/common/Zones.*</include>
                 <include>io/aitta/proto/**</include>
                 <include>aitta/v1/*.proto</include>

@@ -240,12 +240,12 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /**
-     * Whether retrying may help. Retrying does not help against an unknown token: the token is read at the start, so
-     * only a restart picks up a new one.
+     * Whether retrying may help. The client reports an unknown token as a rejection only when it no longer expects a
+     * new token.
      */
     private static boolean isTransient(Exception failure) {
         if (failure instanceof AittaException ofCluster) {
-            return ofCluster.reason() != ErrorReason.UNKNOWN_TOKEN;
+            return !(ofCluster instanceof AittaException.Rejected) || ofCluster.reason() != ErrorReason.UNKNOWN_TOKEN;
         }
         return failure instanceof IOException
                 || failure instanceof BackupException && !(failure instanceof BackupException.Mismatch);

@@ -20,6 +20,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * A connection to a cluster. Create one per application, share it between threads, and close it on shutdown.
@@ -246,7 +247,7 @@ public final class AittaClient implements AutoCloseable {
         /**
          * Enables TLS.
          *
-         * @param trusted a PEM file with the trusted CA certificates
+         * @param trusted a PEM file with the trusted CA certificates. It is read again for each new connection
          * @throws IllegalArgumentException if the file cannot be read
          */
         public Builder tls(Path trusted) {
@@ -262,6 +263,19 @@ public final class AittaClient implements AutoCloseable {
          */
         public Builder token(String token) {
             credentials = credentials.withToken(token);
+            return this;
+        }
+
+        /**
+         * Like {@link #token}, for a token that is rotated while the client runs. When a node rejects the token, the
+         * client takes a new one from the source, retries its calls, and resumes its watches. If the source still has
+         * the old token, calls fail with {@link AittaException.Unavailable} for two minutes, and are rejected after that.
+         *
+         * @param source called now, and on a client thread after each rejection, so it must be quick. If a later call
+         *     throws, the client keeps its token
+         */
+        public Builder tokenSource(Supplier<String> source) {
+            credentials = credentials.withTokenSource(source);
             return this;
         }
 

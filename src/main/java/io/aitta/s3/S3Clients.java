@@ -1,5 +1,6 @@
 package io.aitta.s3;
 
+import io.aitta.common.TrustFile;
 import io.aitta.config.ConfigException;
 import io.aitta.config.LocalPaths;
 import java.io.IOException;
@@ -8,15 +9,11 @@ import java.net.URISyntaxException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 import software.amazon.awssdk.auth.credentials.AnonymousCredentialsProvider;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentialsProvider;
@@ -184,18 +181,8 @@ record S3Clients(Map<String, String> environment) {
     }
 
     private static TrustManager[] trusting(String bundle) {
-        try (var in = Files.newInputStream(LocalPaths.of(bundle))) {
-            var store = KeyStore.getInstance(KeyStore.getDefaultType());
-            store.load(null, null);
-            for (var certificate : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
-                store.setCertificateEntry("ca-" + store.size(), certificate);
-            }
-            if (store.size() == 0) {
-                throw new CertificateException("it has none");
-            }
-            var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            factory.init(store);
-            return factory.getTrustManagers();
+        try {
+            return new TrustManager[] {new TrustFile(LocalPaths.of(bundle))};
         } catch (IOException | GeneralSecurityException e) {
             throw new ConfigException(
                     "AWS_CA_BUNDLE must be a PEM file of certificates; '" + bundle + "' is not: " + e);

@@ -35,7 +35,13 @@ public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
         } catch (IllegalArgumentException wrong) {
             throw CommandException.badInput("--ca (or AITTA_CA): " + wrong.getMessage());
         }
-        if (!tokenFile.isBlank()) {
+        if (tokenFile.isBlank()) {
+            return;
+        }
+        if (Files.isRegularFile(LocalPaths.of(tokenFile))) {
+            client.tokenSource(this::token);
+        } else {
+            // A pipe can be read only once.
             client.token(token());
         }
     }

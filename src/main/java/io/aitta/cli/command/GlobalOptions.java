@@ -27,14 +27,16 @@ public abstract class GlobalOptions extends CommandGroup {
             names = "--ca",
             paramLabel = "FILE",
             scope = ScopeType.INHERIT,
-            description = "Encrypt connections, and trust the certificate authorities in this PEM file.")
+            description = "Encrypt connections, and trust the certificate authorities in this PEM file. It is read "
+                    + "again for each new connection.")
     private @Nullable String ca;
 
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
             scope = ScopeType.INHERIT,
-            description = "A file with the access token to send with every request.")
+            description = "A file with the access token to send with every request. It is read again when a node "
+                    + "rejects the token.")
     private @Nullable String tokenFile;
 
     @Option(

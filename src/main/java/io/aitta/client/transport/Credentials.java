@@ -1,35 +1,43 @@
 package io.aitta.client.transport;
 
-import io.grpc.Metadata;
+import io.aitta.client.AittaException;
+import io.aitta.common.TrustFile;
+import io.aitta.proto.v1.ErrorReason;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContext;
-import io.grpc.stub.MetadataUtils;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The TLS settings and the token of a client. Immutable. Never prints the token. */
+/** The TLS settings and the token of a client. Thread-safe. Never prints the token. */
 public final class Credentials {
     public static final Credentials NONE = new Credentials(null, null);
+
+    private static final Duration ROTATION_GRACE_PERIOD = Duration.ofMinutes(2);
 
     /** Null if connections are not encrypted. */
     private final @Nullable SslContext tls;
     /** Null if there is no token. */
-    private final @Nullable String token;
+    private final @Nullable Token token;
 
-    private Credentials(@Nullable SslContext tls, @Nullable String token) {
+    private Credentials(@Nullable SslContext tls, @Nullable Token token) {
         this.tls = tls;
         this.token = token;
     }
 
     /** @param trusted a PEM file of trusted certificates; null for the JVM's default trust store */
     public Credentials withTls(@Nullable Path trusted) {
-        try (var certificates = trusted == null ? null : Files.newInputStream(trusted)) {
-            return new Credentials(
-                    GrpcSslContexts.forClient().trustManager(certificates).build(), token);
-        } catch (IOException | IllegalArgumentException e) {
+        try {
+            var context = GrpcSslContexts.forClient();
+            if (trusted != null) {
+                context.trustManager(new TrustFile(trusted));
+            }
+            return new Credentials(context.build(), token);
+        } catch (IOException | GeneralSecurityException e) {
             throw new IllegalArgumentException(
                     "no certificates to trust in " + trusted + ", expected a file in PEM format", e);
         }
@@ -37,10 +45,27 @@ public final class Credentials {
 
     /** @param token printable ASCII characters without spaces; sent with every call */
     public Credentials withToken(String token) {
-        if (token.isEmpty() || !token.chars().allMatch(c -> c > ' ' && c < 127)) {
-            throw new IllegalArgumentException("a token consists of printable ASCII characters without spaces");
-        }
-        return new Credentials(tls, token);
+        return new Credentials(tls, new Token(() -> token, Duration.ZERO, System::nanoTime));
+    }
+
+    /** @param source called now, and whenever a node rejects the token */
+    public Credentials withTokenSource(Supplier<String> source) {
+        return new Credentials(tls, new Token(source, ROTATION_GRACE_PERIOD, System::nanoTime));
+    }
+
+    /** The token that new calls get; empty if there is none. */
+    String token() {
+        return token == null ? "" : token.value();
+    }
+
+    /**
+     * Renews the token if a node has rejected it. During a rotation the rejection becomes a transient failure, so that
+     * calls are retried and streams resume, as after a failover. Returns any other failure unchanged.
+     */
+    AittaException renewAfter(AittaException failure) {
+        return failure.reason() == ErrorReason.UNKNOWN_TOKEN && token != null && token.renew()
+                ? new AittaException.Unavailable(failure.reason(), String.valueOf(failure.getMessage()), null, failure)
+                : failure;
     }
 
     void applyTo(NettyChannelBuilder channel) {
@@ -50,9 +75,7 @@ public final class Credentials {
             channel.sslContext(tls);
         }
         if (token != null) {
-            var headers = new Metadata();
-            headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer " + token);
-            channel.intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
+            channel.intercept(token);
         }
     }
 

@@ -64,7 +64,7 @@ final class NodePipeline {
     private final AtomicBoolean scheduled = new AtomicBoolean();
     private volatile @Nullable Session session;
     /**
-     * Streaming sessions whose connection was replaced. They get no new calls, and are cancelled when their last call
+     * Streaming sessions whose connection or token was replaced. They get no new calls, and are cancelled when their last call
      * has completed.
      */
     private final Queue<Session> draining = new ConcurrentLinkedQueue<>();
@@ -121,7 +121,7 @@ final class NodePipeline {
         }
         if (open != null) {
             open.sweep(nowNanos);
-            if (open.isOnReplacedConnection()) {
+            if (open.isOutdated()) {
                 write();
             }
         }
@@ -162,7 +162,7 @@ final class NodePipeline {
             return;
         }
         Session open = session;
-        boolean isReplaced = open != null && open.closeReason == null && open.isOnReplacedConnection();
+        boolean isReplaced = open != null && open.closeReason == null && open.isOutdated();
         if (isReplaced) {
             draining.add(open);
         }
@@ -211,6 +211,7 @@ final class NodePipeline {
         private final Transport.SentTracker connected = new Transport.SentTracker();
         private final CallConnection connection = transport.connection(node);
         private final int generation = connection.generation();
+        private final String token = transport.credentials().token();
         private final ClientCall<PipelineRequest, PipelineResponse> stream = connection
                 .channel()
                 .newCall(KvGrpc.getPipelineMethod(), CallOptions.DEFAULT.withStreamTracerFactory(connected));
@@ -229,8 +230,10 @@ final class NodePipeline {
             return closeReason == null && stream.isReady();
         }
 
-        boolean isOnReplacedConnection() {
-            return generation != connection.generation();
+        /** Whether the connection or the token of this session was replaced. */
+        boolean isOutdated() {
+            return generation != connection.generation()
+                    || !token.equals(transport.credentials().token());
         }
 
         /**
@@ -291,7 +294,7 @@ final class NodePipeline {
                 for (PipelineResult response : message.getResultsList()) {
                     PipelinedCall<?, ?> call = calls.remove(response.getId());
                     if (call != null) {
-                        call.responded(response);
+                        call.responded(response, transport.credentials());
                     }
                 }
             } finally {
@@ -310,7 +313,7 @@ final class NodePipeline {
                 connection.channel().resetConnectBackoff();
             }
             endAll(reason);
-            if (lastId == 0 && !isOnReplacedConnection()) {
+            if (lastId == 0 && !isOutdated()) {
                 for (var call = takeWaiting(); call != null; call = takeWaiting()) {
                     end(call, 1, false, reason);
                 }
@@ -329,7 +332,7 @@ final class NodePipeline {
 
         private void end(PipelinedCall<?, ?> call, long id, boolean isSent, CloseReason reason) {
             if (id > reason.callsRead()) {
-                call.notRead(reason.error());
+                call.notRead(reason.error(), transport.credentials());
             } else if (isSent) {
                 call.lost(ErrorReason.CONNECTION_LOST, "disconnected before it responded: " + reason.why());
             } else {

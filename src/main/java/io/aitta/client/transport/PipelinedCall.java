@@ -51,12 +51,12 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
      * method's response type.
      */
     @SuppressWarnings("unchecked")
-    void responded(PipelineResult response) {
+    void responded(PipelineResult response, Credentials credentials) {
         ProtoField expected = requireNonNull(method.response());
         if (response.getResponseCase().getNumber() == expected.number()) {
             complete((R) expected.get(response));
         } else if (response.hasError()) {
-            completeExceptionally(Failures.of(response.getError(), changes, node, null));
+            completeExceptionally(credentials.renewAfter(Failures.of(response.getError(), changes, node, null)));
         } else {
             completeExceptionally(new OutcomeUnknown("node " + node + " sent a response of the wrong type"));
         }
@@ -68,7 +68,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     }
 
     /** Fails a call that the node had not read when it closed the session with this error. */
-    void notRead(CallError error) {
+    void notRead(CallError error, Credentials credentials) {
         boolean isCausedByOtherCalls = Failures.reasonNamed(error.getReason()) == ErrorReason.MESSAGE_TOO_LARGE
                 && ((Message) request).getSerializedSize() + ENVELOPE_BYTES
                         <= Long.parseLong(error.getMetadataOrDefault("limit", "0"));
@@ -77,7 +77,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
                         ? new Unavailable(
                                 ErrorReason.MESSAGE_TOO_LARGE,
                                 "node " + node + " has rejected a message with other calls")
-                        : Failures.of(error, false, node, null));
+                        : credentials.renewAfter(Failures.of(error, false, node, null)));
     }
 
     /** Fails a call that was sent and will get no response. */

@@ -169,7 +169,8 @@ public final class Transport implements AutoCloseable {
                 }
                 Status failure =
                         status.isOk() ? Status.INTERNAL.withDescription("a response without a message") : status;
-                result.completeExceptionally(Failures.of(failure, trailers, sent.get(), changes, node));
+                result.completeExceptionally(
+                        credentials.renewAfter(Failures.of(failure, trailers, sent.get(), changes, node)));
             }
         });
         return result;
@@ -198,7 +199,7 @@ public final class Transport implements AutoCloseable {
             @Override
             public void onClose(Status status, Metadata trailers) {
                 Status why = connection.streamClosed(status);
-                observer.ended(Failures.of(why, trailers, sent.get(), false, node));
+                observer.ended(credentials.renewAfter(Failures.of(why, trailers, sent.get(), false, node)));
             }
         });
         return call;
@@ -233,6 +234,10 @@ public final class Transport implements AutoCloseable {
         }
         call.sendMessage(request);
         call.halfClose();
+    }
+
+    Credentials credentials() {
+        return credentials;
     }
 
     /** Returns the connection for calls and for the streaming session. */

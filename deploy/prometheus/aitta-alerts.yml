@@ -147,6 +147,14 @@ groups:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires within two days, or has expired"
           description: "New connections fail from then on. See 'Certificate expired' in docs/operating/troubleshooting.md."
 
+      - alert: AittaUnusableSecurityFile
+        expr: aitta_security_unusable_files > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} has an unusable certificate, token file or quota file"
+          description: "aitta check names the file. Correct it before the node restarts."
+
       # For a daily backup. Change both times to fit your schedule.
       - alert: AittaBackupTooOld
         expr: time() - (max(aitta_backup_last_success_timestamp_seconds) > 0) > 26 * 3600

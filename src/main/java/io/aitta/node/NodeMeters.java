@@ -15,6 +15,7 @@ import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.resources.ReplicaCounters;
+import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Table;
@@ -123,6 +124,14 @@ final class NodeMeters {
                     "use",
                     first.getUse());
         }
+    }
+
+    void ofSecurityFiles(Supplier<SecurityReport> report) {
+        gauge(
+                "aitta.security.unusable.files",
+                "Certificates, token files and quota files that have failed validation",
+                report,
+                source -> source.get().getUnusableFilesCount());
     }
 
     void ofHeap(HeapBudget heap) {

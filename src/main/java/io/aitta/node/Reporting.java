@@ -38,6 +38,7 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
                 base.metrics(),
                 gauges,
                 base.security()::certificates,
+                base.security()::report,
                 this::membership);
         NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
     }
@@ -81,6 +82,7 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
         meters.ofServers(frontend.admission(), replicas, storage.journal(), frontend.health()::isReady);
         frontend.servers().redis().ifPresent(meters::ofRedis);
         meters.ofCertificates(base.security()::certificates);
+        meters.ofSecurityFiles(base.security()::report);
         meters.ofReplicas(replicas);
         meters.ofLanes(replicas.resources().counters());
         meters.ofRetention(replicas);

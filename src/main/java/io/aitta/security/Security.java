@@ -2,37 +2,42 @@ package io.aitta.security;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.config.ConfigException;
+import io.aitta.config.ExternalSettings;
 import io.aitta.config.Settings;
+import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.User;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * The tokens, quotas and certificates of a node. Their files are read again when they change. If a changed file is
- * invalid, an error is logged once, and the old settings stay in use. This has its own thread, because reading files
- * may block.
+ * unusable, the old settings stay in use, and the file is {@linkplain #report reported} until it is corrected. This has
+ * its own thread, because reading files may block.
+ *
+ * <p>A certificate that {@link TlsValidator} rejects does not keep a node from starting, and is reported in the same way.
+ * The node has no older one, and recovers by itself when the file is corrected or the certificate becomes valid.
  */
 public final class Security implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Security.class);
     private static final Duration WARN_INTERVAL = Duration.ofHours(6);
 
     private final PortSecurity protection;
-    private final Optional<NodeTls> nodeTls;
-    private final List<Watched> watched = new ArrayList<>();
+    private final Optional<Tls> nodeTls;
+    private final List<WatchedFiles> watched = new ArrayList<>();
     private final List<Tls> certificates = new ArrayList<>();
     private final ScheduledExecutorService timer;
 
@@ -41,14 +46,21 @@ public final class Security implements AutoCloseable {
     @GuardedBy("this")
     private boolean ignoresUsers;
 
-    private Security(SecuritySettings settings) {
+    private Security(SecuritySettings settings, String host, Optional<String> externalHost) {
         insecure = settings.insecure();
         var access = settings.tokens().map(this::tokens);
         var tls = settings.tls().map(this::tls);
         var quotas = settings.quotas().map(this::quotas).orElseGet(Quotas::none);
         protection = new PortSecurity(
                 access.map(Authorizer.class::cast).orElse(Authorizer.OPEN), new AuditLog(), tls, quotas);
-        nodeTls = settings.nodeTls().map(this::tls).map(NodeTls::new);
+        nodeTls = settings.nodeTls().map(this::tls);
+        var hosts = Stream.concat(Stream.of(host), externalHost.stream()).toList();
+        Stream.concat(
+                        tls.stream().map(used -> forClients(used, hosts, settings.issuers())),
+                        nodeTls.stream().map(used -> forNodes(used, host)))
+                .collect(Collectors.groupingBy(use -> use.tls().files().certificate()))
+                .forEach(this::watch);
+        reloadChangedFiles();
         timer = Executors.newSingleThreadScheduledExecutor(work -> {
             var thread = new Thread(work, "aitta-security");
             thread.setDaemon(true);
@@ -57,6 +69,8 @@ public final class Security implements AutoCloseable {
         long interval = settings.reloadInterval().toMillis();
         timer.scheduleWithFixedDelay(this::reloadChangedFiles, interval, interval, TimeUnit.MILLISECONDS);
         timer.scheduleWithFixedDelay(this::warn, 0, WARN_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        // A single error at the start would be lost among the warnings about failed handshakes.
+        timer.scheduleWithFixedDelay(() -> watched.forEach(WatchedFiles::remind), 1, 1, TimeUnit.MINUTES);
     }
 
     /**
@@ -69,7 +83,8 @@ public final class Security implements AutoCloseable {
         var security = SecuritySettings.read(settings);
         BindAddressValidator.check(settings.node().bind(), security);
         BindAddressValidator.checkSeeds(settings.node().host(), settings.node().seeds());
-        return new Security(security);
+        return new Security(
+                security, settings.node().host(), settings.external().map(ExternalSettings::host));
     }
 
     /** The security settings of the client ports. */
@@ -79,7 +94,7 @@ public final class Security implements AutoCloseable {
 
     /** TLS between nodes; absent if connections between nodes are not encrypted. */
     public Optional<NodeTls> nodeTls() {
-        return nodeTls;
+        return nodeTls.map(NodeTls::new);
     }
 
     /**
@@ -89,6 +104,13 @@ public final class Security implements AutoCloseable {
     public List<CertificateExpiry> certificates() {
         var now = Instant.now();
         return certificates.stream().flatMap(tls -> tls.expiries(now).stream()).toList();
+    }
+
+    /** The files that are unusable now, and whom this node trusts. Never blocks. */
+    public SecurityReport report() {
+        var report = nodeTls.map(Tls::keys).orElse(SecurityReport.getDefaultInstance()).toBuilder();
+        watched.forEach(files -> files.problem().ifPresent(report::addUnusableFiles));
+        return report.build();
     }
 
     /** Returns whether other machines may reach this node without protection. */
@@ -114,25 +136,70 @@ public final class Security implements AutoCloseable {
 
     private TokenAuthorizer tokens(Path file) {
         var access = new TokenAuthorizer(TokenFile.read(file), false, System::currentTimeMillis);
-        watched.add(new Watched("the tokens", List.of(file), () -> access.replace(TokenFile.read(file))));
+        watched.add(new WatchedFiles("the tokens", List.of(file), true, () -> access.replace(TokenFile.read(file))));
         return access;
     }
 
     private Quotas quotas(Path file) {
         var quotas = Quotas.read(file);
-        watched.add(new Watched("the quotas", List.of(file), () -> quotas.replace(Quotas.read(file))));
+        watched.add(new WatchedFiles("the quotas", List.of(file), false, () -> quotas.replace(Quotas.read(file))));
         return quotas;
     }
 
     private Tls tls(TlsFiles files) {
         var tls = Tls.load(files);
         certificates.add(tls);
-        watched.add(new Watched("the certificate " + files.certificate(), files.all(), tls::reload));
         return tls;
     }
 
-    private void reloadChangedFiles() {
-        watched.forEach(Watched::reloadIfChanged);
+    /**
+     * A certificate in use.
+     *
+     * @param check throws a {@link ConfigException} if the other side of a connection would reject a replacement
+     */
+    private record Use(Tls tls, List<Path> files, Consumer<Tls> check) {}
+
+    private static Use forNodes(Tls tls, String host) {
+        return new Use(tls, tls.files().all(), next -> TlsValidator.checkForNodes(next, host));
+    }
+
+    /**
+     * Clients may reach the node only by another name, such as that of a load balancer. So a replacement needs only
+     * those advertised names that the certificate in use has.
+     */
+    private static Use forClients(Tls tls, List<String> hosts, Optional<Path> issuers) {
+        hosts.stream()
+                .filter(host -> !TlsValidator.hasName(tls, host))
+                .forEach(host -> log.warn(
+                        "Clients that connect to {} will reject the certificate {}, which is not valid for that name",
+                        host,
+                        tls.files().certificate()));
+        var files = Stream.concat(tls.files().all().stream(), issuers.stream()).toList();
+        return new Use(tls, files, next -> {
+            var needed = hosts.stream().filter(host -> TlsValidator.hasName(tls, host));
+            TlsValidator.checkForClients(next, needed.toList(), issuers);
+        });
+    }
+
+    /**
+     * A file that serves both clients and nodes is reloaded for both or for neither. Otherwise a certificate of a wrong
+     * authority would lock out the clients, including {@code aitta check}.
+     */
+    private void watch(Path certificate, List<Use> uses) {
+        var files = uses.stream().flatMap(use -> use.files().stream()).toList();
+        watched.add(new WatchedFiles("the certificate " + certificate, files, false, () -> {
+            var replacements = new HashMap<Tls, Tls>();
+            for (Use use : uses) {
+                var next = Tls.load(use.tls().files());
+                use.check().accept(next);
+                replacements.put(use.tls(), next);
+            }
+            replacements.forEach(Tls::use);
+        }));
+    }
+
+    void reloadChangedFiles() {
+        watched.forEach(WatchedFiles::reloadIfChanged);
     }
 
     private void warn() {
@@ -147,63 +214,5 @@ public final class Security implements AutoCloseable {
     @Override
     public void close() {
         timer.shutdownNow();
-    }
-
-    /** A group of related files, and the action to run when one of them changes. */
-    private static final class Watched {
-        private final String what;
-        private final List<Path> files;
-        private final Runnable reload;
-        /** The {@link #stamp()} of the files when they were last read without an error. */
-        private String stamp;
-
-        /** The stamp of the files at the last failed read; empty if there was none. */
-        private String failed = "";
-
-        Watched(String what, List<Path> files, Runnable reload) {
-            this.what = what;
-            this.files = files;
-            this.reload = reload;
-            this.stamp = stamp();
-        }
-
-        void reloadIfChanged() {
-            String now = stamp();
-            if (now.equals(stamp)) {
-                return;
-            }
-            try {
-                reload.run();
-                stamp = now;
-                failed = "";
-                log.info("Reloaded {}", what);
-            } catch (RuntimeException wrong) {
-                // The next check tries again even if the stamp is the same: a file can become readable without a new
-                // stamp. The same error is logged only once.
-                if (now.equals(failed)) {
-                    return;
-                }
-                failed = now;
-                if (wrong instanceof ConfigException) {
-                    log.error("Reloading {} failed, and the old settings stay in use: {}", what, wrong.getMessage());
-                } else {
-                    log.error("Reloading {} failed, and the old settings stay in use", what, wrong);
-                }
-            }
-        }
-
-        /** Returns a fingerprint that changes when a file is written or replaced. */
-        private String stamp() {
-            return files.stream().map(Watched::stamp).collect(Collectors.joining(" "));
-        }
-
-        private static String stamp(Path file) {
-            try {
-                var attributes = Files.readAttributes(file, BasicFileAttributes.class);
-                return attributes.lastModifiedTime() + "/" + attributes.size() + "/" + attributes.fileKey();
-            } catch (IOException gone) {
-                return "gone";
-            }
-        }
     }
 }

@@ -14,6 +14,7 @@ import java.util.Optional;
  * @param tokens the file of tokens; if absent, all requests are allowed
  * @param quotas the file of quotas; absent if there are none
  * @param tls for the ports that clients use: gRPC, HTTP and Redis; empty if they are not encrypted
+ * @param issuers the authorities that clients trust, to validate the certificate of {@code tls}; empty if not known
  * @param nodeTls for connections between nodes; empty if they are not encrypted
  * @param reloadInterval how often the files are checked for changes
  */
@@ -22,6 +23,7 @@ public record SecuritySettings(
         Optional<Path> tokens,
         Optional<Path> quotas,
         Optional<TlsFiles> tls,
+        Optional<Path> issuers,
         Optional<TlsFiles> nodeTls,
         Duration reloadInterval) {
     private static final String SECTION = "aitta.security";
@@ -34,6 +36,7 @@ public record SecuritySettings(
                 file(section.string("token-file")),
                 file(section.string("quota-file")),
                 TlsFiles.read(settings.section(SECTION + ".tls"), SECTION + ".tls", false),
+                file(settings.section(SECTION + ".tls").string("issuers")),
                 TlsFiles.read(settings.section(SECTION + ".node-tls"), SECTION + ".node-tls", true),
                 section.duration("reload-interval", Duration.ofMillis(100), Duration.ofHours(1)));
     }

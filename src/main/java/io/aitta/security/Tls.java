@@ -1,6 +1,8 @@
 package io.aitta.security;
 
+import com.google.common.hash.Hashing;
 import io.aitta.config.ConfigException;
+import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import java.io.IOException;
 import java.net.Socket;
@@ -28,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Creates TLS connections with certificates from files. The files may be replaced while the node runs: after
- * {@link #reload()}, new connections use the new files, and open ones keep the old. If CA certificates (authorities)
+ * {@link #use}, new connections use the new files, and open ones keep the old. If CA certificates (authorities)
  * are configured, both sides must present a certificate that one of these CAs has signed, and the side that connects
  * also verifies the other's host name. Only TLS 1.3 and 1.2. Thread-safe.
  */
@@ -50,11 +52,16 @@ public final class Tls {
      * @param certificate the certificate in the node's chain that expires first
      * @param authority the CA certificate whose expiry is reported; empty if there are no CA certificates
      */
-    private record Loaded(SSLContext context, X509Certificate certificate, Optional<X509Certificate> authority) {}
+    private record Loaded(
+            SSLContext context,
+            X509Certificate certificate,
+            Optional<X509Certificate> authority,
+            List<X509Certificate> chain,
+            SecurityReport keys) {}
 
     private Tls(TlsFiles files) {
         this.files = files;
-        reload();
+        this.loaded = read();
     }
 
     /** @throws ConfigException if a file is invalid; the message names it */
@@ -66,19 +73,23 @@ public final class Tls {
         return files;
     }
 
-    /**
-     * Reads the files again.
-     *
-     * @throws ConfigException if a file is invalid; the message names it, and the files that were loaded before stay in
-     *     use
-     */
-    public void reload() {
+    /** Switches to the certificates of a later {@link #load} of the same files. */
+    public void use(Tls newer) {
+        loaded = newer.loaded;
+    }
+
+    private Loaded read() {
         List<X509Certificate> chain = Pem.certificates(files.certificate());
         var authorities = files.authorities().map(Pem::certificates).orElse(List.of());
         try {
             var context = SSLContext.getInstance("TLS");
             context.init(keyManagers(chain), trustManagers(authorities), null);
-            loaded = new Loaded(context, Collections.min(chain, BY_EXPIRY), issuerOf(chain, authorities));
+            return new Loaded(
+                    context,
+                    Collections.min(chain, BY_EXPIRY),
+                    issuerOf(chain, authorities),
+                    chain,
+                    keysOf(chain, authorities));
         } catch (GeneralSecurityException | IOException wrong) {
             throw new ConfigException(
                     files.certificate() + " and " + files.key() + " do not match: " + wrong.getMessage(), wrong);
@@ -136,7 +147,7 @@ public final class Tls {
     }
 
     /** Returns null if there are no authorities, because the other side then presents no certificate. */
-    private static TrustManager @Nullable [] trustManagers(List<X509Certificate> authorities)
+    static TrustManager @Nullable [] trustManagers(List<X509Certificate> authorities)
             throws GeneralSecurityException, IOException {
         if (authorities.isEmpty()) {
             return null;
@@ -149,6 +160,34 @@ public final class Tls {
         var factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         factory.init(trusted);
         return factory.getTrustManagers();
+    }
+
+    /** The node's certificate, followed by any intermediate certificates. */
+    List<X509Certificate> chain() {
+        return loaded.chain();
+    }
+
+    /** The keys by which {@code aitta check} finds nodes that do not trust each other. */
+    SecurityReport keys() {
+        return loaded.keys();
+    }
+
+    private static SecurityReport keysOf(List<X509Certificate> chain, List<X509Certificate> authorities) {
+        var report = SecurityReport.newBuilder();
+        chain.forEach(certificate -> report.addChainKeys(keyHash(certificate)));
+        for (X509Certificate authority : authorities) {
+            report.addTrustedKeys(keyHash(authority));
+            if (chain.stream().anyMatch(certificate -> hasSigned(authority, certificate))) {
+                report.addChainKeys(keyHash(authority));
+            }
+        }
+        return report.build();
+    }
+
+    private static long keyHash(X509Certificate certificate) {
+        return Hashing.sha256()
+                .hashBytes(certificate.getPublicKey().getEncoded())
+                .asLong();
     }
 
     /** When the loaded certificates expire: the node's own, and that of its authority if there is one. */
@@ -191,7 +230,11 @@ public final class Tls {
 
     /** Creates the engine for one connection to another node, whose certificate must be valid for {@code host}. */
     SSLEngine clientEngine(String host, int port) {
-        SSLEngine engine = loaded.context().createSSLEngine(host, port);
+        return clientEngine(loaded.context(), host, port);
+    }
+
+    static SSLEngine clientEngine(SSLContext context, String host, int port) {
+        SSLEngine engine = context.createSSLEngine(host, port);
         engine.setUseClientMode(true);
         engine.setSSLParameters(clientParameters(engine.getSSLParameters()));
         return engine;

@@ -79,6 +79,7 @@ class BindAddressValidatorTest {
                 tokens ? TOKENS : Optional.empty(),
                 Optional.empty(),
                 tls ? TLS : Optional.empty(),
+                Optional.empty(),
                 nodeTls ? TLS : Optional.empty(),
                 Duration.ofSeconds(5));
     }

@@ -22,9 +22,11 @@ import org.bouncycastle.asn1.ASN1Encodable;
 import org.bouncycastle.asn1.ASN1ObjectIdentifier;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.ExtendedKeyUsage;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.GeneralName;
 import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.asn1.x509.KeyPurposeId;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
@@ -82,8 +84,8 @@ public final class TestCa {
                 node, Instant.now().minus(Duration.ofDays(11)), Instant.now().minus(Duration.ofDays(9)));
     }
 
-    /** Adds a node whose certificate has this lifetime. */
-    public TestCa node(String node, Instant from, Instant until) {
+    /** Adds a node whose certificate has this lifetime, and is limited to these usages if there are any. */
+    public TestCa node(String node, Instant from, Instant until, KeyPurposeId... usages) {
         String name = node.substring(0, node.indexOf('='));
         var hosts = Stream.of(node.substring(name.length() + 1).split(","))
                 .map(host ->
@@ -97,7 +99,8 @@ public final class TestCa {
                 from,
                 until,
                 Extension.subjectAlternativeName,
-                new GeneralNames(hosts));
+                new GeneralNames(hosts),
+                usages);
         writePem(key(name), "PRIVATE KEY", own.getPrivate().getEncoded());
         return this;
     }
@@ -109,17 +112,21 @@ public final class TestCa {
             Instant from,
             Instant until,
             ASN1ObjectIdentifier extension,
-            ASN1Encodable value) {
+            ASN1Encodable value,
+            KeyPurposeId... usages) {
         try {
-            var certificate = new JcaX509v3CertificateBuilder(
+            var builder = new JcaX509v3CertificateBuilder(
                             new X500Name(NAME),
                             new BigInteger(64, new SecureRandom()),
                             Date.from(from),
                             Date.from(until),
                             new X500Name(subject),
                             of.getPublic())
-                    .addExtension(extension, false, value)
-                    .build(new JcaContentSignerBuilder("SHA256withECDSA").build(keys.getPrivate()));
+                    .addExtension(extension, false, value);
+            if (usages.length > 0) {
+                builder.addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(usages));
+            }
+            var certificate = builder.build(new JcaContentSignerBuilder("SHA256withECDSA").build(keys.getPrivate()));
             writePem(file, "CERTIFICATE", certificate.getEncoded());
         } catch (IOException | OperatorCreationException e) {
             throw new AssertionError(e);

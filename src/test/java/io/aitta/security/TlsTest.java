@@ -87,13 +87,13 @@ class TlsTest {
         assertThat(tls.validUntil()).isBefore(Instant.now());
 
         copied(ours.certificate("n1"), "live.crt");
-        assertThatThrownBy(tls::reload)
+        assertThatThrownBy(() -> tls.use(Tls.load(tls.files())))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContainingAll("live.crt", "live.key", "the key does not belong to the certificate");
         assertThat(tls.validUntil()).isBefore(Instant.now());
 
         copied(ours.key("n1"), "live.key");
-        tls.reload();
+        tls.use(Tls.load(tls.files()));
         assertThat(tls.validUntil()).isAfter(Instant.now());
         assertThatCode(() ->
                         Handshake.between(ours.ofNode("n2").createClientSSLEngine("127.0.0.1", 1), tls.serverEngine()))

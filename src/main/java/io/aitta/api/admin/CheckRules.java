@@ -189,6 +189,7 @@ final class CheckRules {
         eachDisk(this::fullDisk);
         cluster.reports().nodes().forEach(this::secondCluster);
         cluster.vitals().forEach(vitals -> certificates(vitals, withAdvice));
+        cluster.reports().nodes().forEach(this::securityFiles);
         if (withAdvice) {
             eachDisk(this::lowDisk);
             cluster.vitals().forEach(this::fullHeap);
@@ -440,6 +441,38 @@ final class CheckRules {
                                 + certificate.getFile() + "; the node reloads it without a restart");
             }
         }
+    }
+
+    /** Open connections hide these problems until a node restarts, so the findings also stop a rolling restart. */
+    private void securityFiles(NodeId node, NodeReport report) {
+        var security = report.getSecurity();
+        for (String problem : security.getUnusableFilesList()) {
+            about(
+                    CHECK_VERDICT_DEGRADED,
+                    CHECK_KIND_CERTIFICATE,
+                    node.value(),
+                    "has an unusable file: " + problem + ". Correct the file; the node reloads it without a restart");
+        }
+        var rejecting = cluster.reports().nodes().entrySet().stream()
+                .filter(other -> !other.getKey().equals(node) && rejects(other.getValue(), report))
+                .map(other -> other.getKey().value())
+                .sorted()
+                .toList();
+        if (!rejecting.isEmpty()) {
+            about(
+                    CHECK_VERDICT_DEGRADED,
+                    CHECK_KIND_CERTIFICATE,
+                    node.value(),
+                    "has a certificate whose authority is not trusted by " + String.join(", ", rejecting)
+                            + ", so new connections fail. Add that authority to node-tls.authorities on all nodes");
+        }
+    }
+
+    /** Whether a node would reject the certificate of a peer. False if either of them reports no keys. */
+    private static boolean rejects(NodeReport node, NodeReport peer) {
+        var trusted = node.getSecurity().getTrustedKeysList();
+        var chain = peer.getSecurity().getChainKeysList();
+        return !trusted.isEmpty() && !chain.isEmpty() && Collections.disjoint(trusted, chain);
     }
 
     private void epochs() {

@@ -24,6 +24,7 @@ import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.ReplicaReport;
+import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeVitals;
@@ -143,6 +144,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Metrics metrics,
             Supplier<LoadReport> holdings,
             Supplier<List<CertificateExpiry>> certificates,
+            Supplier<SecurityReport> security,
             Supplier<MembershipReport> membership) {}
 
     /** In characters, so that a report fits into a message even if all of its replicas have broken an invariant. */
@@ -285,6 +287,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         NodeQuery query = ask.query();
         var report = NodeReport.newBuilder()
                 .setVitals(vitals())
+                .setSecurity(node.security().get())
                 .setMembership(node.membership().get())
                 .setRetention(replicas.retention())
                 .setBackup(replicas.backupProgress())

@@ -596,6 +596,31 @@ class CheckServiceTest {
     }
 
     @Test
+    void anUnusableFileBlocksRestarts() {
+        nodes.report(new NodeId("n002"), report -> report.getSecurityBuilder().addUnusableFiles("/etc/a is empty"));
+        assertThat(onlyFinding().getMessage()).startsWith("node n002 has an unusable file: /etc/a is empty.");
+        assertThat(beforeRestart()).hasSize(1);
+    }
+
+    @Test
+    void aCertificateThatAnotherNodeDoesNotTrustBlocksRestarts() {
+        // The other nodes report no keys, like those of release 0.4.0.
+        nodes.report(
+                new NodeId("n001"),
+                report -> report.getSecurityBuilder().addChainKeys(1).addTrustedKeys(1));
+        nodes.report(new NodeId("n002"), report -> report.getSecurityBuilder()
+                .addChainKeys(2)
+                .addTrustedKeys(1)
+                .addTrustedKeys(2));
+        assertThat(onlyFinding().getMessage())
+                .startsWith("node n002 has a certificate whose authority is not trusted by n001, so");
+        assertThat(beforeRestart()).hasSize(1);
+
+        nodes.report(new NodeId("n001"), report -> report.getSecurityBuilder().addTrustedKeys(2));
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
     void aReaderThatIsAboutToLoseItsBinlogPositionIsReportedAsAdvice() {
         nodes.report(new NodeId("n002"), report -> report.getRetentionBuilder()
                 .setBudgetBytes(10 * GIB)

@@ -165,7 +165,7 @@ class SocketsTest {
         try (var earlier = new RespClient(tlsSocket(), open.server.address())) {
             assertThat(earlier.call("PING")).isEqualTo("PONG");
             ca = new TestCa(dir, "n1=127.0.0.1");
-            tls.reload();
+            tls.use(Tls.load(tls.files()));
             var tls12 = tlsSocket();
             tls12.setEnabledProtocols(new String[] {"TLSv1.2"});
             try (var later = new RespClient(tls12, open.server.address())) {

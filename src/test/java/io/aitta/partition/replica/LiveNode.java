@@ -39,6 +39,7 @@ import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
+import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
@@ -167,6 +168,7 @@ public final class LiveNode implements AutoCloseable {
                                 .setStatus(NodeStatus.newBuilder().setRequestsInFlight(5))
                                 .build(),
                         List::of,
+                        SecurityReport::getDefaultInstance,
                         MembershipReport::getDefaultInstance)),
                 NodeAgent.NAME,
                 Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER));

@@ -33,7 +33,9 @@ public enum Feature {
     PACKED_OUTCOMES(4),
 
     /** Primaries serve their shares of a read across partitions, so that the read needs no coordinator. */
-    WATERMARK_READS(4);
+    WATERMARK_READS(4),
+    /** The journal's segments are named {@code *.seg}. Release 0.4.0 finds only those named {@code *.log}. */
+    SEGMENT_SUFFIX(5);
 
     private final int version;
 

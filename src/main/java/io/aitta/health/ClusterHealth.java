@@ -90,6 +90,12 @@ public interface ClusterHealth {
         return isReachable(node) && faultOf(node).isEmpty();
     }
 
+    default boolean hasSlowDisk(NodeId node) {
+        return faultOf(node)
+                .filter(fault -> fault.kind() == Fault.Kind.DISK_SLOW)
+                .isPresent();
+    }
+
     default boolean hasHungDisk(NodeId node) {
         return faultOf(node)
                 .filter(fault -> fault.kind() == Fault.Kind.DISK_HUNG)

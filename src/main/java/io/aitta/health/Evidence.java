@@ -21,9 +21,6 @@ import java.util.stream.Collectors;
  * A snapshot of what a node has observed about its peers, and the rules that derive their health from it. Immutable.
  */
 final class Evidence {
-    /** A disk is slow only if its fsync takes this many times as long as that of most other nodes. */
-    private static final int SLOW_FACTOR = 5;
-
     /** The last heartbeat of a process whose connection to this node is open. */
     record Peer(long process, Heartbeat heartbeat) {}
 
@@ -219,27 +216,5 @@ final class Evidence {
         return new Fault(
                 Kind.ISOLATED,
                 "node " + node + " is cut off from " + new TreeSet<>(others) + ", although all are running; " + advice);
-    }
-
-    /** Whether this node's disk is slow, both in absolute terms and compared with the disks of its peers. */
-    Optional<Fault> slowDisk(int fsyncMillis, long limitMillis) {
-        if (fsyncMillis < limitMillis) {
-            return Optional.empty();
-        }
-        var others = peers.values().stream()
-                .map(peer -> peer.heartbeat().fsyncMillis())
-                .filter(millis -> millis > 0)
-                .sorted()
-                .toList();
-        if (others.isEmpty()) {
-            return Optional.empty();
-        }
-        boolean isOutlier = fsyncMillis >= SLOW_FACTOR * (long) others.get(others.size() / 2);
-        return isOutlier
-                ? Optional.of(new Fault(
-                        Kind.DISK_SLOW,
-                        "the disk of node " + self + " is slow: every fsync takes more than " + limitMillis
-                                + " ms, and at least " + SLOW_FACTOR + " times as long as on other nodes"))
-                : Optional.empty();
     }
 }

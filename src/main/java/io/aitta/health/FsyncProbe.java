@@ -1,13 +1,14 @@
 package io.aitta.health;
 
+import com.google.common.primitives.Ints;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,12 +22,15 @@ public final class FsyncProbe implements AutoCloseable {
 
     private static final String FILE = "fsync-probe";
     private static final int BLOCK_BYTES = 4_096;
-    private static final int SAMPLES = 7;
+    private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Path file;
     private final Thread thread = new Thread(this::run, "aitta-fsync-probe");
     private volatile boolean isClosed;
-    private volatile int millis;
+    private volatile int lastMillis;
+
+    /** The {@link System#nanoTime} at which the fsync in progress started; null if there is none. */
+    private volatile @Nullable Long syncingSinceNanos;
 
     /** Starts measuring the disk of an existing directory. */
     public FsyncProbe(Path directory) {
@@ -36,20 +40,22 @@ public final class FsyncProbe implements AutoCloseable {
     }
 
     /**
-     * The fastest of the last {@value #SAMPLES} fsyncs in milliseconds, which filters out I/O bursts. At least 1, or 0
-     * if unknown, for example until there are enough samples.
+     * The duration of the last fsync in milliseconds, or of the fsync in progress if that has taken longer already. At
+     * least 1, or 0 if unknown.
      */
     public int millis() {
-        return millis;
+        long now = System.nanoTime();
+        Long since = syncingSinceNanos;
+        return Math.max(lastMillis, since == null ? 0 : Ints.saturatedCast(TimeUnit.NANOSECONDS.toMillis(now - since)));
     }
 
     private void run() {
-        var samples = new int[SAMPLES];
         try (var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            for (int i = 0; !isClosed; i = (i + 1) % SAMPLES) {
-                samples[i] = measure(channel);
-                millis = Arrays.stream(samples).min().orElseThrow();
-                LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
+            while (!isClosed) {
+                long next = System.nanoTime() + PERIOD_NANOS;
+                lastMillis = measure(channel);
+                syncingSinceNanos = null;
+                LockSupport.parkNanos(next - System.nanoTime());
             }
         } catch (IOException e) {
             log.warn(
@@ -63,6 +69,7 @@ public final class FsyncProbe implements AutoCloseable {
         try {
             channel.write(ByteBuffer.allocate(BLOCK_BYTES), 0);
             long begun = System.nanoTime();
+            syncingSinceNanos = begun;
             channel.force(false);
             return (int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun));
         } catch (IOException e) {

@@ -1,5 +1,6 @@
 package io.aitta.health;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.health.Evidence.Peer;
 import java.time.Duration;
@@ -106,6 +107,9 @@ public final class HealthMonitor implements ClusterHealth {
     /** Whether the next {@link #tick} must review the links: a heartbeat has changed, or a timeout is running. */
     private boolean isReviewDue = true;
 
+    @GuardedBy("this")
+    private final SlowDiskDetector slowDisk;
+
     private volatile View view;
 
     private volatile Set<NodeId> distant = Set.of();
@@ -124,6 +128,7 @@ public final class HealthMonitor implements ClusterHealth {
         this.disks = disks;
         this.reconnect = reconnect;
         this.nanos = nanos;
+        slowDisk = new SlowDiskDetector(disks.slowFsync(), nanos.getAsLong());
         view = new View(List.of(), new Evidence(self, process, List.of(), Map.of()), Map.of());
     }
 
@@ -248,7 +253,7 @@ public final class HealthMonitor implements ClusterHealth {
         var before = peers.put(node, peer);
         if (before == null || before.process() != peerProcess || !heartbeat.hasSameStateAs(before.heartbeat())) {
             evaluate();
-        } else if (!peer.equals(before)) {
+        } else if (!heartbeat.reachable().equals(before.heartbeat().reachable())) {
             isReviewDue = true;
         }
     }
@@ -310,11 +315,22 @@ public final class HealthMonitor implements ClusterHealth {
 
     /** Re-evaluates timeouts and disk state. Call it several times a second, and when a disk hangs or recovers. */
     public synchronized void tick() {
+        slowDisk.observe(nanos.getAsLong(), disks.fsyncMillis().getAsInt(), peerFsyncMillis());
         if (expireJustLost(nanos.getAsLong())
                 || isReviewDue
                 || !judge(self, view.evidence(), Optional.empty()).equals(verdict(self))) {
             review(view.members());
         }
+    }
+
+    /** The median fsync latency of the other nodes in milliseconds; 0 if none is known. */
+    private synchronized int peerFsyncMillis() {
+        int[] known = peers.values().stream()
+                .mapToInt(peer -> peer.heartbeat().fsyncMillis())
+                .filter(millis -> millis > 0)
+                .sorted()
+                .toArray();
+        return known.length == 0 ? 0 : known[known.length / 2];
     }
 
     // ---- the evaluation -----------------------------------------------------------------------------------------
@@ -370,7 +386,7 @@ public final class HealthMonitor implements ClusterHealth {
         return lasting;
     }
 
-    private Verdict judge(NodeId node, Evidence evidence, Optional<Fault> networkFault) {
+    private synchronized Verdict judge(NodeId node, Evidence evidence, Optional<Fault> networkFault) {
         Optional<Fault> fault;
         if (node.equals(self)) {
             fault = disks.fault()
@@ -380,8 +396,7 @@ public final class HealthMonitor implements ClusterHealth {
                     // Other nodes do not reach a node that is leaving, which must not look like a network fault.
                     .or(() -> stopping)
                     .or(() -> networkFault)
-                    .or(() -> evidence.slowDisk(
-                            disks.fsyncMillis().getAsInt(), disks.slowFsync().toMillis()));
+                    .or(() -> slowDisk.fault(self));
         } else {
             fault = evidence.peer(node).map(peer -> peer.heartbeat().fault()).orElse(networkFault);
         }

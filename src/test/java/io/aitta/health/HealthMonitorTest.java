@@ -190,15 +190,26 @@ class HealthMonitorTest {
     @Test
     void aDiskIsSlowOnlyIfItIsSlowerThanThoseOfMostPeers() {
         n3.fsyncMillis = 99;
-        pass(1);
+        pass(6);
         assertThat(n1.faultOf(n3)).isEmpty();
         n3.fsyncMillis = 300;
-        pass(1);
+        pass(6);
         assertThat(n1.faultOf(n3)).contains(Kind.DISK_SLOW);
         assertThat(n1.health.isReachable(n3.id)).isTrue();
         n2.fsyncMillis = 200;
-        pass(1);
+        pass(6);
         assertThat(nodes).allMatch(node -> n1.health.isHealthy(node.id));
+    }
+
+    @Test
+    void theLastOfThreeSlowDisksToRecoverIsNotBlamed() {
+        nodes.forEach(node -> node.fsyncMillis = 700);
+        pass(20);
+        for (var recovered : nodes) {
+            recovered.fsyncMillis = 1;
+            pass(2);
+            assertThat(nodes).allMatch(node -> n1.health.isHealthy(node.id));
+        }
     }
 
     @Test
@@ -206,7 +217,7 @@ class HealthMonitorTest {
         n1.fsyncMillis = 300;
         n2.fsyncMillis = 0;
         n3.fsyncMillis = 0;
-        pass(1);
+        pass(6);
         assertThat(n1.faultOf(n1)).isEmpty();
     }
 
@@ -274,5 +285,6 @@ class HealthMonitorTest {
                 node.health.heard(other.id, other.number, other.health.heartbeatFor(node.id));
             }
         }
+        node.health.tick();
     }
 }

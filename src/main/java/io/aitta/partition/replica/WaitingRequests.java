@@ -338,6 +338,9 @@ final class WaitingRequests {
                     .filter(replicaContext.reachesReplicaOf(id))
                     .or(() -> primaryByTopology(status))
                     .ifPresent(primary -> forward(primary, ticked));
+        } else if (replicaContext.health().hasSlowDisk(replicaContext.self())) {
+            // The status shows the transfer until this replica has fsynced its vote. The topology may be seconds ahead.
+            primaryByTopology().ifPresent(primary -> forward(primary, ticked));
         }
         if (!writes.isEmpty()) {
             proposeUnlessDelayed(status);

@@ -19,6 +19,15 @@ public final class DurableFile {
 
     /** Writes a whole file. An existing one is replaced. */
     public static void replace(Path file, byte[] content) throws IOException {
+        var tracker = MetadataFiles.trackerOf(file);
+        if (tracker == null) {
+            write(file, content);
+        } else {
+            tracker.replace(file, content);
+        }
+    }
+
+    static void write(Path file, byte[] content) throws IOException {
         Path fresh = file.resolveSibling(file.getFileName() + ".new");
         try (var out = FileChannel.open(
                 fresh, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
@@ -35,6 +44,15 @@ public final class DurableFile {
     public static void rename(Path from, Path to) throws IOException {
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
         syncParent(to);
+    }
+
+    /** Creates a directory and its missing parents, for the owner only. */
+    public static void createDirectories(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            createDirectories(requireNonNull(directory.toAbsolutePath().getParent()));
+            Files.createDirectory(directory, DataDirectory.OF_OWNER);
+            syncParent(directory);
+        }
     }
 
     /** Fsyncs the directory that contains a file or directory, so that its name is durable. */

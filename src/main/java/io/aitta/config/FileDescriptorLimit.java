@@ -39,6 +39,11 @@ public final class FileDescriptorLimit {
         return share(wanted, 8);
     }
 
+    /** How many files of the store, and how many of the journal, are kept open in case they are deleted. Half of the last eighth. */
+    public static int forRestoring() {
+        return share(Integer.MAX_VALUE, 32);
+    }
+
     private static int share(int wanted, int part) {
         return Math.min(wanted, Math.max(16, (most() - OWN) / part));
     }

@@ -152,9 +152,21 @@ final class Lifecycle implements AutoCloseable {
         return !(state.get() instanceof State.Running);
     }
 
+    /** Whether the node was told to stop or abort, so that it will not restart. Any thread may call this. */
+    boolean isStopRequested() {
+        var now = state.get();
+        return now instanceof State.Aborted || now.equals(new State.Leaving(new End.Stopped()));
+    }
+
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
     void leave(End how) {
         expect(how);
+        shutDown();
+    }
+
+    /** Like {@link #leave} with {@link End.Restart}, but an earlier reason to stop stays in force. */
+    void restartUnlessStopping(String why) {
+        state.updateAndGet(now -> now instanceof State.Running ? new State.Leaving(new End.Restart(why)) : now);
         shutDown();
     }
 

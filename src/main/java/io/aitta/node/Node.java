@@ -42,12 +42,14 @@ final class Node implements AutoCloseable {
         // The only cycle: replicas and the admin API call the orchestrator, which needs the router and the ports.
         var orchestrator = new CompletableFuture<OrchestratorClient>();
         lifecycle = base.lifecycle();
+        var lostFiles = LostFileRecovery.open(base);
         var link = ClusterLink.open(base);
         var disk = new NodeDisk(base);
         var data = startDataPlane(base, link, disk, orchestrator);
         frontend = Frontend.open(base, link, data, orchestrator);
         new Reporting(base, link, disk, data, frontend).start();
         orchestrator.complete(ControlPlane.start(base, link, disk.monitor(), data, frontend));
+        lostFiles.ifPresent(recovery -> recovery.start(link));
         warmUpInACluster(link);
         logAddresses(base, link, frontend.ports());
     }

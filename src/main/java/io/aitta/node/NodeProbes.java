@@ -111,7 +111,11 @@ final class NodeProbes {
     Optional<String> readinessProblem() {
         var now = state.get();
         if (now.isStopping()) {
-            return Optional.of("the node is stopping");
+            return Optional.of("the node is stopping"
+                    + now.fault()
+                            .filter(fault -> fault.kind() == Fault.Kind.CORRUPT)
+                            .map(fault -> ": " + fault.message())
+                            .orElse(""));
         }
         var reason = joinProblem(now).or(() -> healthProblem(now)).or(() -> replicaProblem(now));
         // Ready implies started, even if the startup probe has not run yet.

@@ -48,7 +48,7 @@ final class NodeStorage implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeStorage.class);
 
     /** The marker file that records that the journal has binlogs of a former data directory. */
-    private static final String ORPHANED = "orphaned-binlogs";
+    static final String ORPHANED = "orphaned-binlogs";
 
     /**
      * Files are set aside in a subdirectory with this prefix. Their own directory may be a mount point, which cannot be
@@ -107,6 +107,10 @@ final class NodeStorage implements AutoCloseable {
 
     RocksStore store() {
         return store;
+    }
+
+    Path storeDir() {
+        return storeDir;
     }
 
     StoppedReplicas stoppedReplicas() {

@@ -27,8 +27,8 @@ import java.util.zip.CRC32C;
  *     bootstraps its group again, and ignores primaries of earlier terms
  */
 record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
-    private static final String PENDING = "rebuild.pending";
-    private static final String APPLIED = "rebuild";
+    static final String PENDING = "rebuild.pending";
+    static final String APPLIED = "rebuild";
 
     Rebuild {
         terms = Map.copyOf(terms);

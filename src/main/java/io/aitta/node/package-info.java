@@ -18,6 +18,7 @@
  *   <li>What a node does when it joins, or returns with a new data directory: {@code JoinListener}, {@code Rejoin}.
  *   <li>Which services the ports for clients offer: {@code Servers}.
  *   <li>Whether a node is ready: {@code NodeProbes}.
+ *   <li>What a node does when another program deletes its files: {@code LostFileRecovery}.
  *   <li>Whether a node with corrupt data may discard it: {@code RebuildCheck}, {@code CorruptionRecovery}.
  *   <li>When {@code --force-new-cluster} acts, and what it keeps: {@code ForcedRecovery}, {@code ForcedTopology}.
  * </ul>

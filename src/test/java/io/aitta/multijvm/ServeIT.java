@@ -123,7 +123,7 @@ class ServeIT {
         var journal = node.dataDir().resolve("journal").resolve("journal.mv.db");
         corrupt(journal, node, "the journal file " + journal + " is corrupt");
         var binlog = node.dataDir().resolve("journal").resolve("segments");
-        var segment = only(binlog, ".log");
+        var segment = only(binlog, ".seg");
         // The second half of a segment may be preallocated space, which holds nothing.
         corrupt(segment, 100, node, "the binlog in " + binlog + " is corrupt", segment.toString());
         corrupt(binlog.resolveSibling("segments.manifest"), node, "the binlog in " + binlog + " is corrupt");

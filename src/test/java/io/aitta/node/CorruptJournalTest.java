@@ -31,7 +31,7 @@ class CorruptJournalTest {
     void theNodeKeepsAllDataAndABackupThatNeedsTheLostHistoryBecomesFull() throws IOException {
         Path data = dir.resolve("data");
         String backups = dir.resolve("backups").toString();
-        Path segment = data.resolve("journal/segments/0000000000000001.log");
+        Path segment = data.resolve("journal/segments/0000000000000001.seg");
         var builder = AittaNode.builder().dataDir(data).set("aitta.store.checkpoint-interval", "100ms");
         try (var node = builder.start().awaitReady(TIMEOUT);
                 var client = AittaClient.builder().endpoints(node.endpoint()).build()) {
@@ -87,7 +87,7 @@ class CorruptJournalTest {
                             .err())
                     .contains("in use by a running node");
         }
-        Files.write(data.resolve("journal/segments/0000000000000001.log"), new byte[4096]);
+        Files.write(data.resolve("journal/segments/0000000000000001.seg"), new byte[4096]);
         assertThatThrownBy(builder::start).hasMessageContainingAll("is corrupt", "'aitta backup salvage'");
 
         var salvage = offline.run("backup", "salvage", data.toString(), backups);

@@ -227,6 +227,7 @@ final class CheckRules {
         cluster.reports().nodes().forEach(this::expiry);
         cluster.reports().nodes().forEach(this::indexes);
         cluster.reports().nodes().forEach(this::seeds);
+        cluster.reports().nodes().forEach(this::lostFiles);
         cluster.reports().nodes().forEach(this::retention);
         cluster.topology().lastBackup().ifPresent(this::backup);
         UnshippedChanges.finding(cluster).ifPresent(findings::add);
@@ -326,6 +327,13 @@ final class CheckRules {
                     "was started without another node of this cluster among its seeds. If it loses its disk while the"
                             + " others are down, it cannot find them, and may bootstrap a second cluster. For its next start, add to --seeds: "
                             + others.stream().limit(SUGGESTED_SEEDS).collect(Collectors.joining(",")));
+        }
+    }
+
+    /** The node has recovered, so the verdict stays healthy. But the program that deleted the files may run again. */
+    private void lostFiles(NodeId node, NodeReport report) {
+        if (!report.getLostFiles().isEmpty()) {
+            about(CHECK_VERDICT_HEALTHY, CHECK_KIND_NODE, node.value(), report.getLostFiles());
         }
     }
 

@@ -291,6 +291,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setMembership(node.membership().get())
                 .setRetention(replicas.retention())
                 .setBackup(replicas.backupProgress())
+                .setLostFiles(replicas.lostFiles())
                 .setCorrupt(replicas.resources().corruption().isFound());
         report.putAllExpiryLagMillis(largest(ReplicaGauges::expiryLagMillis))
                 .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));

@@ -56,6 +56,7 @@ public final class LocalReplicas {
     private volatile PendingStarts pendingStarts = new PendingStarts(false, 0);
     private volatile RetentionReport retention = RetentionReport.getDefaultInstance();
     private volatile BackupProgress backupProgress = BackupProgress.getDefaultInstance();
+    private volatile String lostFiles = "";
     private volatile boolean suspended;
     private volatile boolean fenced;
     private volatile boolean isDiskRestored;
@@ -185,6 +186,15 @@ public final class LocalReplicas {
 
     public void publish(BackupProgress progress) {
         backupProgress = progress;
+    }
+
+    /** A notice for operators about files that the node has lost; empty if there is none. */
+    public String lostFiles() {
+        return lostFiles;
+    }
+
+    public void publishLostFiles(String notice) {
+        lostFiles = notice;
     }
 
     void noteSnapshotActivity() {

@@ -16,6 +16,7 @@ import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.h2.api.ErrorCode;
@@ -113,6 +114,11 @@ final class H2Database implements SqlDatabase {
      */
     private static Path markerIn(Path directory) {
         return directory.resolve(MARKER);
+    }
+
+    /** The files of an open database. A crash just after the database's creation may have left it without a marker. */
+    static List<Path> filesIn(Path directory) {
+        return wasIn(directory) ? List.of(fileIn(directory), markerIn(directory)) : List.of(fileIn(directory));
     }
 
     static boolean isOwnFile(Path file) {

@@ -54,9 +54,16 @@ public final class Journal implements AutoCloseable {
     private final @Nullable SegmentJournal segments;
 
     private final SqlJournal sql;
+    private final List<Path> sqlFiles;
     private final JournalReaders readers;
 
-    private Journal(Closer opened, @Nullable SegmentJournal segments, SqlJournal sql, JournalReaders readers) {
+    private Journal(
+            Closer opened,
+            @Nullable SegmentJournal segments,
+            SqlJournal sql,
+            JournalReaders readers,
+            List<Path> sqlFiles) {
+        this.sqlFiles = sqlFiles;
         this.opened = opened;
         this.segments = segments;
         this.sql = sql;
@@ -96,7 +103,8 @@ public final class Journal implements AutoCloseable {
             opened.register(sql);
             var readers = new JournalReaders(settings, corruption);
             opened.register(readers::close);
-            var journal = new Journal(opened, segments, sql, readers);
+            List<Path> sqlFiles = database instanceof H2Database ? H2Database.filesIn(settings.directory()) : List.of();
+            var journal = new Journal(opened, segments, sql, readers, sqlFiles);
             OPEN.put(journal.instance, journal);
             return journal;
         } catch (IOException | SQLException | RuntimeException e) {
@@ -207,6 +215,30 @@ public final class Journal implements AutoCloseable {
         if (segments != null) {
             segments.writer().onLowSpace();
         }
+    }
+
+    /** The files that the next start needs. A file is listed after its creation, and no longer at its deletion. */
+    public List<Path> liveFiles() {
+        return segments == null
+                ? sqlFiles
+                : Stream.concat(sqlFiles.stream(), segments.reader().segments().files())
+                        .toList();
+    }
+
+    /** Like {@link #liveFiles}, for the files that this process needs, but that the next start can write again. */
+    public List<Path> indexFiles() {
+        return segments == null
+                ? List.of()
+                : segments.reader().segments().indexFiles().toList();
+    }
+
+    /**
+     * Names existing and future segments {@code *.seg}. Needs {@code Feature.SEGMENT_SUFFIX}. Blocks.
+     *
+     * @return whether any segment had the old name
+     */
+    public boolean renameSegments() throws IOException {
+        return segments != null && segments.reader().segments().rename();
     }
 
     List<JournalEngine> engines() {

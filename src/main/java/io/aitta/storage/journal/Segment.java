@@ -15,6 +15,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Optional;
@@ -54,7 +55,10 @@ final class Segment implements Closeable {
     final long number;
     final int previousLength;
     private final Disk disk;
-    private final Path path;
+
+    /** Changes under this object's lock, which is also held to open or delete the file by its name. */
+    private volatile Path path;
+
     private final byte[] header;
     private final Frames frames;
 
@@ -298,9 +302,13 @@ final class Segment implements Closeable {
                 // The file was closed because the segment has just got its index file. Open it again below.
             }
         }
-        try (var reopened = disk.open(path, READ)) {
+        try (var reopened = reopen()) {
             read(reopened, path, bytes.clear(), offset);
         }
+    }
+
+    private synchronized FileChannel reopen() throws IOException {
+        return disk.open(path, READ);
     }
 
     /** Fills a buffer whose position is 0. */
@@ -335,8 +343,17 @@ final class Segment implements Closeable {
         }
     }
 
-    void delete() throws IOException {
+    synchronized Path path() {
+        return path;
+    }
+
+    synchronized void renameTo(Path target) throws IOException {
+        Files.move(path, target, StandardCopyOption.ATOMIC_MOVE);
+        path = target;
+    }
+
+    synchronized void delete() throws IOException {
         close();
-        Files.delete(path);
+        Files.deleteIfExists(path);
     }
 }

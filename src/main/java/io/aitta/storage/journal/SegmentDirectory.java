@@ -3,6 +3,7 @@ package io.aitta.storage.journal;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import com.google.common.collect.Iterables;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import java.io.IOException;
@@ -19,12 +20,16 @@ final class SegmentDirectory {
 
     static final String MANIFEST = "segments.manifest";
 
-    private static final String SEGMENT_SUFFIX = ".log";
+    private static final String SEGMENT_SUFFIX = ".seg";
+
+    /** The suffix before cluster version 5. Jobs that clean up log files mistake such a segment for one. */
+    private static final String OLD_SEGMENT_SUFFIX = ".log";
 
     private static final String INDEX_SUFFIX = ".index";
 
     final Segment.Disk disk;
     private final Path directory;
+    private volatile boolean usesNewSuffix;
 
     SegmentDirectory(Segment.Disk disk, Path journalDirectory) {
         this.disk = disk;
@@ -44,12 +49,31 @@ final class SegmentDirectory {
         return directory.resolveSibling(MANIFEST);
     }
 
+    /** The file of a segment, with either suffix; if there is none, the path at which to create the segment. */
     Path pathOf(long number) {
-        return directory.resolve(HexFormat.of().toHexDigits(number) + SEGMENT_SUFFIX);
+        Path path = newPathOf(number);
+        Path old = pathOf(number, OLD_SEGMENT_SUFFIX);
+        return Files.exists(path) || usesNewSuffix && !Files.exists(old) ? path : old;
+    }
+
+    Path newPathOf(long number) {
+        return pathOf(number, SEGMENT_SUFFIX);
+    }
+
+    static boolean hasOldSuffix(Path segment) {
+        return segment.toString().endsWith(OLD_SEGMENT_SUFFIX);
+    }
+
+    void useNewSuffix() {
+        usesNewSuffix = true;
+    }
+
+    private Path pathOf(long number, String suffix) {
+        return directory.resolve(HexFormat.of().toHexDigits(number) + suffix);
     }
 
     Path indexPathOf(long number) {
-        return directory.resolve(HexFormat.of().toHexDigits(number) + INDEX_SUFFIX);
+        return pathOf(number, INDEX_SUFFIX);
     }
 
     /**
@@ -77,7 +101,7 @@ final class SegmentDirectory {
     }
 
     boolean hasFramesAfter(long segmentNumber) throws IOException {
-        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
+        for (long number : segmentsOnDisk()) {
             if (number > segmentNumber && Files.size(pathOf(number)) > Segment.HEADER_BYTES) {
                 return true;
             }
@@ -87,7 +111,7 @@ final class SegmentDirectory {
 
     /** Deletes the files that a crash or a failed write has left beside the segments from {@code oldest} to {@code active}. */
     void deleteLeftovers(long oldest, long active) throws IOException {
-        for (long number : numbersOnDisk(SEGMENT_SUFFIX)) {
+        for (long number : segmentsOnDisk()) {
             if (number < oldest || number > active) {
                 Files.delete(pathOf(number));
             }
@@ -97,6 +121,10 @@ final class SegmentDirectory {
                 Files.delete(indexPathOf(number));
             }
         }
+    }
+
+    private Iterable<Long> segmentsOnDisk() throws IOException {
+        return Iterables.concat(numbersOnDisk(SEGMENT_SUFFIX), numbersOnDisk(OLD_SEGMENT_SUFFIX));
     }
 
     private List<Long> numbersOnDisk(String suffix) throws IOException {

@@ -328,6 +328,10 @@ final class SegmentLog implements BinlogReader {
         return indexUse < 0.5 ? bySlots : Math.min(bySlots, (long) (liveBytes() / indexUse));
     }
 
+    SegmentSet segments() {
+        return segments;
+    }
+
     SegmentIndex index() {
         return index;
     }

@@ -357,6 +357,14 @@ public final class RocksStore implements Store {
         return engine.guard().call("report its size", engine::sizeBytes);
     }
 
+    /** The current manifest and its SST files. RocksDB deletes a file only when it is no longer listed here. */
+    public List<Path> liveFiles() {
+        return engine.guard().call("list its files", () -> engine.db().getLiveFiles(false).files).stream()
+                .filter(name -> name.endsWith(".sst") || name.startsWith("/MANIFEST-"))
+                .map(name -> engine.directory().resolve(name.substring(1)))
+                .toList();
+    }
+
     @Override
     public double backlog() {
         return engine.guard().call("report its backlog", engine::backlog);

@@ -76,6 +76,28 @@ class SegmentRecoveryTest {
     }
 
     @Test
+    void segmentsKeepTheirOldNamesUntilTheyAreRenamedWhileInUse() throws IOException {
+        // A crash has interrupted an earlier attempt.
+        Files.move(segment(2), directory.resolve("segments/0000000000000002.seg"));
+        try (var log = open()) {
+            for (int i = 0; i < SegmentSet.RECENT_SEGMENTS; i++) {
+                log.roll();
+            }
+            assertThat(segment(4)).exists();
+            assertThat(log.segments().rename()).isTrue();
+            log.roll();
+            append(log, ROWS + 1);
+            assertThat(rows(log)).hasSize(ROWS + 1);
+            assertThat(log.segments().files()).hasSize(9).allMatch(Files::exists);
+            assertThat(log.segments().indexFiles()).hasSize(4).allMatch(Files::exists);
+        }
+        assertThat(directory.resolve("segments")).isDirectoryNotContaining("glob:**.log");
+        try (var log = open()) {
+            assertThat(rows(log)).hasSize(ROWS + 1);
+        }
+    }
+
+    @Test
     void aLastFrameThatLacksASectorOrItsEndIsRemovedAndTheLogContinues() throws IOException {
         byte[] whole = Files.readAllBytes(last);
         byte[] oldManifest = Files.readAllBytes(manifest);

@@ -84,27 +84,37 @@ public final class HealthMonitor implements ClusterHealth {
     /** The nodes whose machines refused the last attempt to connect; see {@link #dialed}. */
     private final Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
 
-    // Guarded by this.
+    @GuardedBy("this")
     private final Map<NodeId, Peer> peers = new HashMap<>();
+
+    @GuardedBy("this")
     private final Map<NodeId, Long> heardAt = new HashMap<>();
     /**
      * The nodes whose connections were lost recently, each with the monotonic time of its last heartbeat. An entry is
      * removed {@link #DETECTION_NANOS} after that time.
      */
+    @GuardedBy("this")
     private final Map<NodeId, Long> justLost = new HashMap<>();
 
+    @GuardedBy("this")
     private final Map<NodeId, Long> suspectedSince = new HashMap<>();
+
+    @GuardedBy("this")
     private final Map<NodeId, Long> reconnectAt = new HashMap<>();
 
     /** This node's fault as set by {@link #report}, such as corrupt data. */
+    @GuardedBy("this")
     private Optional<Fault> reported = Optional.empty();
 
     /** Present after {@link #announceStop}. */
+    @GuardedBy("this")
     private Optional<Fault> stopping = Optional.empty();
 
     /** The network faults that the last {@link #review} found, and that had lasted for {@link #SETTLE_NANOS}. */
+    @GuardedBy("this")
     private Map<NodeId, Fault> networkFaults = Map.of();
     /** Whether the next {@link #tick} must review the links: a heartbeat has changed, or a timeout is running. */
+    @GuardedBy("this")
     private boolean isReviewDue = true;
 
     @GuardedBy("this")
@@ -336,12 +346,14 @@ public final class HealthMonitor implements ClusterHealth {
     // ---- the evaluation -----------------------------------------------------------------------------------------
 
     /** Updates the view without the costly search for network faults, which is left to the next {@link #tick}. */
+    @GuardedBy("this")
     private void evaluate() {
         isReviewDue = true;
         update(view.members(), new Evidence(self, process, view.members(), peers), nanos.getAsLong());
     }
 
     /** Looks for network faults, and updates the view. */
+    @GuardedBy("this")
     private void review(List<Member> members) {
         long now = nanos.getAsLong();
         var evidence = new Evidence(self, process, members, peers);
@@ -353,6 +365,7 @@ public final class HealthMonitor implements ClusterHealth {
         update(members, evidence, now);
     }
 
+    @GuardedBy("this")
     private void update(List<Member> members, Evidence evidence, long now) {
         var before = view;
         var verdicts = new HashMap<NodeId, Verdict>();
@@ -375,10 +388,12 @@ public final class HealthMonitor implements ClusterHealth {
     }
 
     /** Removes the expired entries of {@link #justLost}, and returns whether there were any. */
+    @GuardedBy("this")
     private boolean expireJustLost(long now) {
         return justLost.values().removeIf(at -> now - at >= DETECTION_NANOS);
     }
 
+    @GuardedBy("this")
     private Map<NodeId, Fault> lasting(Map<NodeId, Fault> suspected, long now) {
         suspectedSince.keySet().retainAll(suspected.keySet());
         var lasting = new HashMap<>(suspected);
@@ -415,6 +430,7 @@ public final class HealthMonitor implements ClusterHealth {
      * So Pekko's connections to a node are reopened when the replication connections to it work again, and then
      * repeatedly for as long as Pekko still finds the node unreachable.
      */
+    @GuardedBy("this")
     private void reconnectWhereStuck(Evidence before, Evidence after, long now) {
         reconnectAt.keySet().retainAll(after.nodes());
         for (var node : after.nodes()) {

@@ -1,5 +1,6 @@
 package io.aitta.api.redis.commands;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable;
@@ -40,6 +41,7 @@ public final class Sentinel {
     private final Routing tables;
     private final List<Subscriptions> subscriptions;
     /** The last known master of each name. */
+    @GuardedBy("this")
     private final Map<Audience, Member> announced = new HashMap<>();
 
     /** @param subscriptions the subscriptions of the Redis port and those of the Sentinel port */
@@ -59,7 +61,7 @@ public final class Sentinel {
         });
     }
 
-    private void announce(RoutingTable routing, Audience to) {
+    private synchronized void announce(RoutingTable routing, Audience to) {
         var master = named(routing, to.name()).view(routing, to.isExternal()).master();
         if (master == null) {
             return;

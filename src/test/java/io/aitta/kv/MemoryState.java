@@ -203,7 +203,7 @@ public final class MemoryState implements RowReader {
             var row = Optional.ofNullable(get(RowLayout.value(get.getKey())))
                     .map(bytes -> parse(StoredValue.parser(), bytes));
             if (!Queries.needsChunks(get, row)) {
-                return Queries.serve(get, row, nowMillis, Queries::rethrow);
+                return Queries.serve(get, row, nowMillis, Throwable::printStackTrace);
             }
         }
         return Queries.serve(
@@ -214,7 +214,7 @@ public final class MemoryState implements RowReader {
                 nowMillis,
                 new TimeLimit(TimeLimit.DEFAULT_NANOS, this::nanos),
                 workMemory,
-                Queries::rethrow);
+                Throwable::printStackTrace);
     }
 
     public Optional<String> read(String key) {

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.ECPublicKey;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -33,10 +34,14 @@ final class TlsValidator {
     /** @throws ConfigException if a node with the same authorities would reject the certificate, in either direction */
     static void checkForNodes(Tls tls, String host) {
         checkForServer(tls);
-        requireUsage(tls, CLIENT_AUTH, "clientAuth");
         requireTrust(tls, tls.files().authorities().orElseThrow());
         requireName(tls, host);
-        require(tls, handshake(tls.clientEngine(host, 0), tls.serverEngine()), "fails a handshake between nodes");
+        var failure = handshake(tls.clientEngine(host, 0), tls.serverEngine());
+        if (failure.isPresent()) {
+            // Only to name the usual cause: nodes accept a certificate without this usage if it is itself trusted.
+            requireUsage(tls, CLIENT_AUTH, "clientAuth");
+        }
+        require(tls, failure, "fails a handshake between nodes");
     }
 
     /**
@@ -45,8 +50,19 @@ final class TlsValidator {
      */
     static void checkForClients(Tls tls, List<String> hosts, Optional<Path> issuers) {
         checkForServer(tls);
+        requireCommonKeyType(tls);
         issuers.ifPresent(file -> requireTrust(tls, file));
         hosts.forEach(host -> requireName(tls, host));
+    }
+
+    /** gRPC clients, including the aitta command, use BoringSSL, which supports fewer keys than the JDK's handshake does. */
+    private static void requireCommonKeyType(Tls tls) {
+        var key = tls.chain().get(0).getPublicKey();
+        int curveBits =
+                key instanceof ECPublicKey ec ? ec.getParams().getOrder().bitLength() : 0;
+        if (!key.getAlgorithm().equals("RSA") && curveBits != 256 && curveBits != 384) {
+            throw unusable(tls, "has a key that gRPC clients do not support; use RSA, or EC with P-256 or P-384");
+        }
     }
 
     static boolean hasName(Tls tls, String host) {

@@ -86,12 +86,15 @@ public final class TestCa {
 
     /** Adds a node whose certificate has this lifetime, and is limited to these usages if there are any. */
     public TestCa node(String node, Instant from, Instant until, KeyPurposeId... usages) {
+        return node(node, newKeys(), from, until, usages);
+    }
+
+    public TestCa node(String node, KeyPair own, Instant from, Instant until, KeyPurposeId... usages) {
         String name = node.substring(0, node.indexOf('='));
         var hosts = Stream.of(node.substring(name.length() + 1).split(","))
                 .map(host ->
                         new GeneralName(IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host))
                 .toArray(GeneralName[]::new);
-        var own = newKeys();
         issue(
                 certificate(name),
                 "CN=" + name,

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.security.KeyPairGenerator;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -61,6 +62,25 @@ class UnusableFilesTest {
         open(Map.of("tls.issuers", "ca.crt"));
         assertCommonFaultsAreRejected();
         assertTaken(ca, "server");
+    }
+
+    @Test
+    void aKeyThatTheJavaClientDoesNotSupportIsNotUsed() throws Exception {
+        open(Map.of());
+        var p521 = KeyPairGenerator.getInstance("EC");
+        p521.initialize(521);
+        for (var keys : List.of(p521, KeyPairGenerator.getInstance("Ed25519"))) {
+            ca.node(keys.getAlgorithm() + "=127.0.0.1", keys.generateKeyPair(), yesterday, tomorrow);
+            assertRejected(ca, keys.getAlgorithm(), "use RSA, or EC with P-256 or P-384");
+        }
+    }
+
+    @Test
+    void aCertificateThatIsItselfTrustedWorksWithoutTheUsageClientAuth() throws IOException {
+        install(ca, "server");
+        install("ca.crt", ca.certificate("server"), ca.authority());
+        openWithNodeTls();
+        assertThat(reload()).isEmpty();
     }
 
     private void assertCommonFaultsAreRejected() throws IOException {

@@ -46,9 +46,11 @@ public final class DurableFile {
         syncParent(to);
     }
 
-    /** Creates a directory and its missing parents, for the owner only. */
+    /** Creates a directory and its missing parents, for the owner only. Of a symbolic link, it creates the target. */
     public static void createDirectories(Path directory) throws IOException {
-        if (!Files.isDirectory(directory)) {
+        if (Files.isSymbolicLink(directory) && Files.notExists(directory)) {
+            createDirectories(directory.resolveSibling(Files.readSymbolicLink(directory)));
+        } else if (!Files.isDirectory(directory)) {
             createDirectories(requireNonNull(directory.toAbsolutePath().getParent()));
             Files.createDirectory(directory, DataDirectory.OF_OWNER);
             syncParent(directory);

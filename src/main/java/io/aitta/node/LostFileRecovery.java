@@ -3,9 +3,11 @@ package io.aitta.node;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.collect.Iterables;
+import com.google.common.util.concurrent.RateLimiter;
 import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.Feature;
+import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import io.aitta.config.FileDescriptorLimit;
 import io.aitta.config.MetadataFiles;
@@ -46,6 +48,9 @@ final class LostFileRecovery implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(500);
     private static final Duration RETRY = Duration.ofSeconds(5);
 
+    /** A cleanup counts as finished when it has taken no further file for this long. It may compress each file first. */
+    private static final Duration QUIET_PERIOD = Duration.ofSeconds(5);
+
     /** The file that describes the last loss. {@code aitta check} shows its text until an operator deletes the file. */
     private static final String NOTICE = "lost-files";
 
@@ -74,10 +79,11 @@ final class LostFileRecovery implements AutoCloseable {
     /** Supplies the cluster version that is on disk. */
     private volatile IntSupplier clusterVersion = () -> 0;
 
-    /** Describes the last loss that a check has found; empty if there was none. */
+    /** Describes the last loss that a check has found; empty if there was none, or if the files are restored. */
     @GuardedBy("this")
     private Optional<String> lastLoss = Optional.empty();
 
+    private final RateLimiter onceAMinute = RateLimiter.create(1.0 / 60);
     private final CountDownLatch closing = new CountDownLatch(1);
 
     private LostFileRecovery(NodeBase base) throws IOException {
@@ -98,7 +104,13 @@ final class LostFileRecovery implements AutoCloseable {
     /** Call this directly after opening the storage. Empty for a node with scratch storage, which has nothing to lose. */
     static Optional<LostFileRecovery> open(NodeBase base) {
         try {
-            return base.storage().isScratch() ? Optional.empty() : Optional.of(base.opened(new LostFileRecovery(base)));
+            if (base.storage().isScratch()) {
+                return Optional.empty();
+            }
+            var recovery = base.opened(new LostFileRecovery(base));
+            // Pins the files at once: after a restore, the other program may still be at work.
+            recovery.findLost(false);
+            return Optional.of(recovery);
         } catch (IOException e) {
             throw new UncheckedIOException(
                     "cannot read the files of " + base.directory().path() + ": " + e, e);
@@ -135,12 +147,13 @@ final class LostFileRecovery implements AutoCloseable {
             }
         } catch (IOException | RuntimeException e) {
             // An I/O error is no evidence of a loss. The journal and the store report a disk that fails.
-            LOG.debug("The node's files cannot be checked", e);
+            if (onceAMinute.tryAcquire()) {
+                LOG.warn("The node's files cannot be checked", e);
+            }
         }
     }
 
-    @GuardedBy("this")
-    private Set<Path> findLost(boolean examinesAll) throws IOException {
+    private synchronized Set<Path> findLost(boolean examinesAll) throws IOException {
         var lost = new LinkedHashSet<Path>();
         for (var files : List.of(journal, store, indexes)) {
             lost.addAll(files.findLost(examinesAll));
@@ -174,7 +187,10 @@ final class LostFileRecovery implements AutoCloseable {
         }
         if (store.findLost(true).containsAll(lost) && !store.canRestore(lost)) {
             // The store would not open again. While the node runs, the rest of its data can still be exported.
-            base.replicas().resources().corruption().report("the store", describe(lost));
+            base.replicas()
+                    .resources()
+                    .corruption()
+                    .report("the store", describe(lost) + "; the store would not open after a restart");
             return;
         }
         String message = describe(lost) + "; node " + base.self() + " restarts to restore its files";
@@ -211,13 +227,22 @@ final class LostFileRecovery implements AutoCloseable {
         }
     }
 
+    /** @throws IllegalStateException if a stop request has made {@link #close} abandon lost files */
+    synchronized void requireRestored() {
+        if (lastLoss.isPresent()) {
+            throw new IllegalStateException(lastLoss.get()
+                    + ", and the node has stopped without restoring its files. What is left may lack acknowledged"
+                    + " writes. " + DataDirectory.RECOVERY_ADVICE);
+        }
+    }
+
     /** Waits while more and more files are lost, because the other program would delete the restored copies too. */
     @GuardedBy("this")
     private Set<Path> findLostUntilStable() throws IOException {
         var before = Set.<Path>of();
         var lost = findLost(true);
         while (!before.containsAll(lost)) {
-            Uninterruptibles.sleepUninterruptibly(INTERVAL);
+            Uninterruptibles.sleepUninterruptibly(QUIET_PERIOD);
             before = lost;
             lost = findLost(true);
         }
@@ -239,6 +264,7 @@ final class LostFileRecovery implements AutoCloseable {
         do {
             try {
                 restore(loss);
+                lastLoss = Optional.empty();
                 return;
             } catch (IOException | RuntimeException e) {
                 LOG.error(
@@ -263,6 +289,6 @@ final class LostFileRecovery implements AutoCloseable {
         String text = "lost files at " + Instant.now().truncatedTo(ChronoUnit.SECONDS) + ": " + loss
                 + ". Keep that program away from the node's files. Then delete " + notice + " to clear this notice";
         DurableFile.replace(notice, (text + "\n").getBytes(StandardCharsets.UTF_8));
-        LOG.warn("This node has restored the lost files that it still had open");
+        LOG.warn("This node has finished restoring its files");
     }
 }

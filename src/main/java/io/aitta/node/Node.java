@@ -37,12 +37,13 @@ final class Node implements AutoCloseable {
 
     private final Lifecycle lifecycle;
     private final Frontend frontend;
+    private final Optional<LostFileRecovery> lostFiles;
 
     private Node(NodeBase base) {
         // The only cycle: replicas and the admin API call the orchestrator, which needs the router and the ports.
         var orchestrator = new CompletableFuture<OrchestratorClient>();
         lifecycle = base.lifecycle();
-        var lostFiles = LostFileRecovery.open(base);
+        lostFiles = LostFileRecovery.open(base);
         var link = ClusterLink.open(base);
         var disk = new NodeDisk(base);
         var data = startDataPlane(base, link, disk, orchestrator);
@@ -193,5 +194,6 @@ final class Node implements AutoCloseable {
     @Override
     public void close() {
         lifecycle.close();
+        lostFiles.ifPresent(LostFileRecovery::requireRestored);
     }
 }

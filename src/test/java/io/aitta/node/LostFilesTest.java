@@ -62,6 +62,24 @@ class LostFilesTest {
         }
     }
 
+    @Test
+    void aStopThatCannotRestoreTheFilesFails() throws IOException {
+        Path data = dir.resolve("data");
+        var builder = AittaNode.builder().dataDir(data);
+        // The first run renames its segments.
+        builder.start().awaitReady(TIMEOUT).close();
+        var node = builder.start().awaitReady(TIMEOUT);
+        try {
+            // The restore needs this name for its temporary file.
+            Files.createDirectories(data.resolve("journal/segments/restoring/obstacle"));
+            try (var segments = Files.newDirectoryStream(data.resolve("journal/segments"), "*.seg")) {
+                Files.delete(segments.iterator().next());
+            }
+        } finally {
+            assertThatThrownBy(node::close).hasStackTraceContaining("has stopped without restoring");
+        }
+    }
+
     private void survive(AittaNode node, Damage damage) throws IOException {
         write(node);
         var before = node.current();

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.aitta.config.DurableFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -41,7 +42,7 @@ public final class CurrentFile {
         try {
             boolean isIntact = numberIn(Files.readString(path, StandardCharsets.ISO_8859_1)) >= numberIn(content);
             return isIntact ? Optional.empty() : Optional.of(path);
-        } catch (NoSuchFileException e) {
+        } catch (NoSuchFileException | AccessDeniedException e) {
             return Optional.of(path);
         }
     }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -16,6 +17,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Follows the files that an owner, such as the store, needs in a directory, and keeps each one {@linkplain PinnedFile
@@ -31,6 +34,7 @@ public final class LiveFiles implements Closeable {
     /** A check examines about this many known files, in rotation. The 5,000 files of a terabyte take three checks. */
     static final int FILES_PER_CHECK = 2_000;
 
+    private static final Logger LOG = LoggerFactory.getLogger(LiveFiles.class);
     private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
 
     private final Path directory;
@@ -88,7 +92,7 @@ public final class LiveFiles implements Closeable {
         try {
             pinned.put(file, new PinnedFile(file, source));
             return true;
-        } catch (NoSuchFileException e) {
+        } catch (NoSuchFileException | AccessDeniedException e) {
             return false;
         }
     }
@@ -129,7 +133,7 @@ public final class LiveFiles implements Closeable {
     public boolean canRestore(Set<Path> files) throws IOException {
         for (Path file : files) {
             var pin = pinned.get(file);
-            if (pin == null || pin.isEmptied()) {
+            if (pin == null || pin.isOverwritten()) {
                 return false;
             }
         }
@@ -140,7 +144,9 @@ public final class LiveFiles implements Closeable {
     public void requireSameDisk() throws IOException {
         Path existing = directory;
         while (Files.notExists(existing)) {
-            existing = requireNonNull(existing.getParent());
+            existing = Files.isSymbolicLink(existing)
+                    ? existing.resolveSibling(Files.readSymbolicLink(existing))
+                    : requireNonNull(existing.getParent());
         }
         if (!deviceOf(existing).equals(device)) {
             throw new IOException(directory + " is no longer on its disk; mount or link that disk there again");
@@ -161,7 +167,12 @@ public final class LiveFiles implements Closeable {
         for (var pin : pinned.values().stream()
                 .sorted(Comparator.comparingLong(PinnedFile::bytes))
                 .toList()) {
-            if (!pin.isIntact() && !pin.isEmptied()) {
+            if (pin.isIntact()) {
+                continue;
+            }
+            if (pin.isOverwritten()) {
+                LOG.error("{} cannot be restored, because it was overwritten in place", pin.path());
+            } else {
                 pin.restore();
                 release(pin.path());
             }

@@ -6,6 +6,7 @@ import io.aitta.config.DurableFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -13,6 +14,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.regex.Pattern;
 
 /**
  * An open descriptor of a file, which keeps the content on disk after the file has lost its name. The descriptor also
@@ -22,8 +24,16 @@ final class PinnedFile implements AutoCloseable {
     /** No file of the store or the journal begins with this many zeros. */
     private static final int HEAD_BYTES = 64;
 
+    /** Segments, SST files and RocksDB's manifest never change their first {@link #FIXED_BYTES}. */
+    private static final Pattern APPEND_ONLY = Pattern.compile(".*\\.(seg|log|sst)|MANIFEST-[0-9]+");
+
+    private static final int FIXED_BYTES = 16;
+
     private final Path path;
     private final FileChannel channel;
+
+    /** The first bytes of the file; empty if its owner may rewrite them. */
+    private final byte[] fixedHead;
 
     /** The attributes at the last check. Their file key identifies the inode, and never changes. */
     private BasicFileAttributes seen;
@@ -33,19 +43,30 @@ final class PinnedFile implements AutoCloseable {
         this.path = path;
         seen = Files.readAttributes(source, BasicFileAttributes.class);
         channel = FileChannel.open(source);
+        boolean isAppendOnly =
+                APPEND_ONLY.matcher(String.valueOf(path.getFileName())).matches();
+        try {
+            fixedHead = isAppendOnly && seen.size() >= FIXED_BYTES ? Arrays.copyOf(head(), FIXED_BYTES) : new byte[0];
+        } catch (IOException e) {
+            channel.close();
+            throw e;
+        }
     }
 
-    /** Whether the path still names this file, and the file has not been emptied. */
+    /**
+     * Whether the path still names this file, and the file has not been overwritten. False if access is denied, because the path
+     * may then name another user's copy.
+     */
     boolean isIntact() throws IOException {
         BasicFileAttributes now;
         try {
             now = Files.readAttributes(path, BasicFileAttributes.class);
-        } catch (NoSuchFileException e) {
+        } catch (NoSuchFileException | AccessDeniedException e) {
             return false;
         }
         boolean isModified =
                 now.size() != seen.size() || !now.lastModifiedTime().equals(seen.lastModifiedTime());
-        if (!Objects.equals(now.fileKey(), seen.fileKey()) || isModified && isEmptied()) {
+        if (!Objects.equals(now.fileKey(), seen.fileKey()) || isModified && isOverwritten()) {
             return false;
         }
         seen = now;
@@ -53,13 +74,20 @@ final class PinnedFile implements AutoCloseable {
     }
 
     /**
-     * Whether the file was truncated to nothing, as by logrotate's {@code copytruncate}. The size does not show that,
-     * because the owner's next write extends the file again, with a hole.
+     * Whether the file was overwritten in place or truncated, as by logrotate's {@code copytruncate} or by {@code echo >}. The
+     * size does not show that, because the owner's next write extends the file again, with a hole.
      */
-    boolean isEmptied() throws IOException {
+    boolean isOverwritten() throws IOException {
+        byte[] head = head();
+        boolean isBlank = (head[0] == 0 || head[0] == '\n')
+                && Arrays.equals(head, 1, HEAD_BYTES, new byte[HEAD_BYTES], 1, HEAD_BYTES);
+        return isBlank || !Arrays.equals(head, 0, fixedHead.length, fixedHead, 0, fixedHead.length);
+    }
+
+    private byte[] head() throws IOException {
         var head = new byte[HEAD_BYTES];
         channel.read(ByteBuffer.wrap(head), 0);
-        return Arrays.equals(head, new byte[HEAD_BYTES]);
+        return head;
     }
 
     Path path() {

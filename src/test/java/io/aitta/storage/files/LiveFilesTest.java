@@ -2,6 +2,10 @@ package io.aitta.storage.files;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.ChildJvm;
+import io.aitta.Prerequisites;
+import io.aitta.Programs;
+import io.aitta.config.Directories;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -14,6 +18,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -86,6 +91,59 @@ class LiveFilesTest {
             owner.truncate(0).write(ByteBuffer.wrap(new byte[] {1}), 4096);
             assertThat(files.findLost(false)).containsExactly(file);
             assertThat(files.canRestore(Set.of(file))).isFalse();
+        }
+    }
+
+    @Test
+    void aSegmentThatIsOverwrittenInPlaceIsLost() throws IOException {
+        Files.writeString(file, "the header of a segment, and its frames");
+        try (var files = new LiveFiles(dir, () -> List.of(file), 1)) {
+            assertThat(files.findLost(false)).isEmpty();
+            Files.writeString(file, "cleaned\n");
+            assertThat(files.findLost(false)).containsExactly(file);
+            assertThat(files.canRestore(Set.of(file))).isFalse();
+        }
+    }
+
+    @Test
+    void theDeletedTargetOfALinkedDirectoryIsRestored() throws IOException {
+        Path target = Files.createDirectory(dir.resolve("target"));
+        Path link = Files.createSymbolicLink(dir.resolve("link"), target);
+        Path linked = Files.move(file, link.resolve("1.seg"));
+        try (var files = new LiveFiles(link, () -> List.of(linked), 1)) {
+            assertThat(files.findLost(false)).isEmpty();
+            Directories.delete(target);
+            files.requireSameDisk();
+            files.restore();
+        }
+        assertThat(target.resolve("1.seg")).hasContent("first");
+    }
+
+    /** Such a file may be root's copy of the node's file. Permissions do not apply to root, so a child process drops that privilege. */
+    @Test
+    @Tag("slow")
+    void aFileThatTheNodeMayNoLongerReachIsLost() throws Exception {
+        var jvm = ChildJvm.of(Denied.class, file.toString());
+        if (Files.getAttribute(dir, "unix:uid").equals(0)) {
+            Prerequisites.require(Programs.find("setpriv").isPresent(), "setpriv, or another user than root");
+            jvm.command().addAll(0, List.of("setpriv", "--bounding-set=-all", "--inh-caps=-all"));
+        }
+        var child = jvm.redirectErrorStream(true).start();
+        assertThat(child.inputReader().lines()).contains("lost: [" + file + "]");
+        assertThat(child.waitFor()).isZero();
+    }
+
+    static final class Denied {
+        public static void main(String[] arguments) throws IOException {
+            Path file = Path.of(arguments[0]);
+            var before = Files.getPosixFilePermissions(file.getParent());
+            try (var files = new LiveFiles(file.getParent(), () -> List.of(file), 1)) {
+                files.findLost(true);
+                Files.setPosixFilePermissions(file.getParent(), Set.of());
+                System.out.println("lost: " + files.findLost(true));
+            } finally {
+                Files.setPosixFilePermissions(file.getParent(), before);
+            }
         }
     }
 

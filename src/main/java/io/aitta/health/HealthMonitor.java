@@ -397,7 +397,11 @@ public final class HealthMonitor implements ClusterHealth {
     private Map<NodeId, Fault> lasting(Map<NodeId, Fault> suspected, long now) {
         suspectedSince.keySet().retainAll(suspected.keySet());
         var lasting = new HashMap<>(suspected);
-        lasting.keySet().removeIf(node -> now - suspectedSince.computeIfAbsent(node, first -> now) < SETTLE_NANOS);
+        for (var node : suspected.keySet()) {
+            if (now - suspectedSince.computeIfAbsent(node, first -> now) < SETTLE_NANOS) {
+                lasting.remove(node);
+            }
+        }
         return lasting;
     }
 

@@ -155,7 +155,8 @@ final class Lifecycle implements AutoCloseable {
     /** Whether the node was told to stop or abort, so that it will not restart. Any thread may call this. */
     boolean isStopRequested() {
         var now = state.get();
-        return now instanceof State.Aborted || now.equals(new State.Leaving(new End.Stopped()));
+        return now instanceof State.Aborted
+                || now instanceof State.Leaving leaving && leaving.how() instanceof End.Stopped;
     }
 
     /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */

@@ -5,6 +5,7 @@ import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.LoadsGrpc;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Topology;
 import java.nio.file.Path;
@@ -91,14 +92,7 @@ public final class AittaClient implements AutoCloseable {
      */
     public AittaTable table(String name) {
         return new AittaTable(new TableScope(
-                name,
-                calls,
-                sessions,
-                deadline,
-                commandDeadline,
-                Consistency.TABLE_DEFAULT,
-                Acknowledgement.QUORUM,
-                0));
+                name, calls, sessions, deadline, commandDeadline, Consistency.TABLE_DEFAULT, Acknowledgement.QUORUM));
     }
 
     /**
@@ -171,6 +165,11 @@ public final class AittaClient implements AutoCloseable {
      */
     public BackupGrpc.BackupBlockingStub backup() {
         return BackupGrpc.newBlockingStub(new AdminChannel(calls, deadline));
+    }
+
+    /** The service with which {@code aitta} replaces whole tables, with the behavior of {@link #admin}. Not for applications. */
+    public LoadsGrpc.LoadsBlockingStub loads() {
+        return LoadsGrpc.newBlockingStub(new AdminChannel(calls, deadline));
     }
 
     /** Cancels all calls and watches; calls in flight fail. Idempotent, does not wait. */

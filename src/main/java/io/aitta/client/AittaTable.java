@@ -79,11 +79,6 @@ public final class AittaTable {
         return new AittaTable(scope.withAcknowledgement(acknowledgement));
     }
 
-    /** Returns the view by which {@code aitta table merge} uses the table that it has paused. Not for applications. */
-    public AittaTable withMergeId(long id) {
-        return new AittaTable(scope.withMergeId(id));
-    }
-
     /** Watches all changes from now on. The feed may start with slightly older changes. Close it after use. */
     public ChangeFeed watch(WatchTarget target) {
         return watch(target, ByteString.EMPTY);

@@ -39,9 +39,6 @@ abstract class RetryableCall<Q, R, T> {
     /** Whether this is a write with {@link Acknowledgement#FAST}. */
     final boolean isFast;
 
-    /** See {@link AittaTable#withMergeId}; 0 for the calls of applications. */
-    final long mergeId;
-
     /** The consistency of a read; null for other calls. */
     final @Nullable Consistency consistency;
 
@@ -57,7 +54,7 @@ abstract class RetryableCall<Q, R, T> {
         this.place = null;
         this.ticket = null;
         this.isFast = false;
-        this.mergeId = 0;
+
         this.consistency = null;
         this.fields = null;
         this.request = request;
@@ -74,7 +71,7 @@ abstract class RetryableCall<Q, R, T> {
         this.fields = requireNonNull(KvMethod.of(method), "not a key operation");
         this.request = request;
         fields.table().set(request, scope.table());
-        this.mergeId = scope.mergeId();
+
         this.place = new Place(scope.table(), key.toByteArray());
         this.isFast = fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
         if (fields.consistency() == null) {

@@ -169,7 +169,7 @@ final class RetryingInvoker {
     }
 
     private RequestHeader header(RetryableCall<?, ?, ?> call) {
-        var header = RequestHeader.newBuilder().setEpoch(router.epoch()).setMergeId(call.mergeId);
+        var header = RequestHeader.newBuilder().setEpoch(router.epoch());
         if (call.ticket != null) {
             header.setSession(call.ticket.stamp());
         } else if (call.isFast) {

@@ -16,23 +16,18 @@ record TableScope(
         Duration deadline,
         Duration commandDeadline,
         Consistency consistency,
-        Acknowledgement acknowledgement,
-        long mergeId) {
-    TableScope withMergeId(long other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, acknowledgement, other);
-    }
-
+        Acknowledgement acknowledgement) {
     TableScope withDeadline(Duration other) {
         return new TableScope(
-                table, calls, sessions, AittaClient.checkDeadline(other), other, consistency, acknowledgement, mergeId);
+                table, calls, sessions, AittaClient.checkDeadline(other), other, consistency, acknowledgement);
     }
 
     TableScope withConsistency(Consistency other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, other, acknowledgement, mergeId);
+        return new TableScope(table, calls, sessions, deadline, commandDeadline, other, acknowledgement);
     }
 
     TableScope withAcknowledgement(Acknowledgement other) {
-        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, other, mergeId);
+        return new TableScope(table, calls, sessions, deadline, commandDeadline, consistency, other);
     }
 
     /**

@@ -35,7 +35,10 @@ public enum Feature {
     /** Primaries serve their shares of a read across partitions, so that the read needs no coordinator. */
     WATERMARK_READS(4),
     /** The journal's segments are named {@code *.seg}. Release 0.4.0 finds only those named {@code *.log}. */
-    SEGMENT_SUFFIX(5);
+    SEGMENT_SUFFIX(5),
+
+    /** A table can be replaced by a load: the service {@code Loads}, with its log entries, seals and topology records. */
+    LOADS(5);
 
     private final int version;
 

@@ -14,6 +14,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.PartitionIndex;
 import io.aitta.proto.record.v1.Rows;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.util.ArrayList;
@@ -222,6 +223,18 @@ final class TurnRows {
     /** Why the partition of a locked key takes no more data; empty if it does. */
     String growthRejectionOf(ByteString key) {
         return requireNonNull(holdingOf(key).grant(), "the key is not locked").getGrowthRejection();
+    }
+
+    /** The strictest seal of the partitions that have granted locks to this turn. */
+    SealLevel sealLevel() {
+        var strictest = SealLevel.SEAL_LEVEL_NONE;
+        for (var holding : holdings.values()) {
+            var grant = holding.grant();
+            if (grant != null && grant.getSealValue() > strictest.getNumber()) {
+                strictest = grant.getSeal();
+            }
+        }
+        return strictest;
     }
 
     /** The states of a live import in the partitions that are locked as a whole, by their first slots. */

@@ -11,6 +11,7 @@ import io.aitta.kv.EvaluatorSettings;
 import io.aitta.kv.Execution;
 import io.aitta.kv.LogClock;
 import io.aitta.kv.LogTail;
+import io.aitta.kv.Seals;
 import io.aitta.kv.Trials;
 import io.aitta.kv.Verdict;
 import io.aitta.kv.rows.RowReader;
@@ -288,6 +289,9 @@ final class TurnRunner {
     }
 
     private @Nullable Outcome rejectionOf(TurnOperation operation, byte[] outcome) {
+        if (Seals.rejects(rows.sealLevel(), entry.ownChanges())) {
+            return Seals.rejection(rows.sealLevel());
+        }
         long changeBytes = 0;
         for (var change : entry.ownChanges()) {
             changeBytes += change.getSerializedSize();

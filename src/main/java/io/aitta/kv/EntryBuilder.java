@@ -11,9 +11,11 @@ import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Following;
+import io.aitta.proto.record.v1.LoadedRun;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Published;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.record.v1.SessionUpdate;
 import java.util.List;
 import java.util.NavigableMap;
@@ -95,7 +97,8 @@ public final class EntryBuilder {
             Supplier<NavigableMap<Integer, Following>> imports) {
         var before = new LogTail(SlotRange.ALL, tail.position(), tail.revision(), true, tail.following());
         var keys = WriteView.ofTurn(rows, before, clock, settings, imports);
-        var runner = new OperationRunner(keys, Deferral.NEVER, before.nextPosition(), false);
+        var runner = new OperationRunner(
+                keys, Deferral.NEVER, before.nextPosition(), false, () -> SealLevel.SEAL_LEVEL_NONE);
         return new EntryBuilder(
                 before,
                 capacity,
@@ -247,6 +250,20 @@ public final class EntryBuilder {
         return new Verdict.Answered(encoded, false);
     }
 
+    /** Adds the rows of a load, which later operations of this primary see only after the store has applied them. */
+    void addRun(LoadedRun run) {
+        effects.setRun(run.getRows());
+        outcomeBytes += run.getRows().size();
+        if (run.getHasCollections()) {
+            keys.expectCollections();
+        }
+    }
+
+    /** What the partition's seal rejects now. */
+    SealLevel sealLevel() {
+        return runner.sealLevel();
+    }
+
     /** Counts the bytes that the session of a lane adds to the entry. */
     void countSessionOverhead(int bytes) {
         outcomeBytes += bytes;
@@ -282,7 +299,10 @@ public final class EntryBuilder {
     }
 
     boolean isFull() {
-        return operations >= capacity.maxOperations || rows.isExhausted() || bytes() > capacity.maxBytes;
+        return operations >= capacity.maxOperations
+                || !effects.getRun().isEmpty()
+                || rows.isExhausted()
+                || bytes() > capacity.maxBytes;
     }
 
     /** The size of the changes and outcomes so far, including the changes of the current operation. */

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -151,6 +152,7 @@ public final class Evaluator {
     private final Waiters waiters;
     private final WaiterService waiterService;
     private final PartitionLocks locks;
+    private final PartitionLoad load;
 
     private LogTail tail;
     private Optional<String> growthRejection = Optional.empty();
@@ -180,6 +182,7 @@ public final class Evaluator {
         waiters = new Waiters(heap.pool(HeapShare.WAITERS));
         waiterService = new WaiterService(waiters, new Mailboxes(sessions), settings.ownNode());
         locks = new PartitionLocks(applied.getLocks(), retries, waiterService, settings);
+        load = new PartitionLoad(applied, sessions);
     }
 
     // ---- entries ------------------------------------------------------------------------------------------------
@@ -242,14 +245,15 @@ public final class Evaluator {
         var keys = WriteView.ofEntry(
                 rows, tail, clock, removals, settings.announcesExpired().getAsBoolean(), settings.subscribers());
         keys.respect(locks.locked());
-        var runner = new OperationRunner(keys, settings.deferral(), tail.nextPosition(), growthRejection.isPresent());
+        var runner = new OperationRunner(
+                keys, settings.deferral(), tail.nextPosition(), growthRejection.isPresent(), load::sealLevel);
         return new EntryBuilder(tail, capacity, keys, claim, runner, waiters);
     }
 
     private Result fill(EntryBuilder entry, List<Request> requests) {
         waiterService.serve(entry);
         var admits = expiryDebt.payInto(entry);
-        var evaluated = new RequestEvaluator(entry, admits, retries, waiterService, locks).evaluate(requests);
+        var evaluated = new RequestEvaluator(entry, admits, retries, waiterService, locks, load).evaluate(requests);
         var end = evaluated.end();
         // An operation that writes expiry times, or that did not even fit beside the removal alone, would be evaluated
         // in vain with each further removal.
@@ -295,6 +299,11 @@ public final class Evaluator {
      */
     public void rejectGrowth(Optional<String> reason) {
         growthRejection = reason;
+    }
+
+    /** Makes the following entries ignore some seals: see {@link Seals#levelOf}. */
+    public void withdrawSeals(LongPredicate isWithdrawn) {
+        load.withdrawSeals(isWithdrawn);
     }
 
     /**

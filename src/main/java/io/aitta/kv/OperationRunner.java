@@ -15,9 +15,11 @@ import io.aitta.kv.space.WrongPartition;
 import io.aitta.lua.Limits;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 
 /**
  * Runs the operations of one entry, each completely or not at all, and turns their exceptions into an
@@ -31,6 +33,7 @@ final class OperationRunner {
     private final Deferral deferral;
     private final long position;
     private final boolean rejectsGrowth;
+    private final Supplier<SealLevel> seal;
     private final List<RuntimeException> bugs = new ArrayList<>(0);
 
     /** Builds the outcome of each operation in turn, because this builder is several times as large as an outcome. */
@@ -40,11 +43,16 @@ final class OperationRunner {
      * @param position the entry's {@link LogTail#position}
      * @param rejectsGrowth whether a disk is nearly full
      */
-    OperationRunner(WriteView keys, Deferral deferral, long position, boolean rejectsGrowth) {
+    OperationRunner(WriteView keys, Deferral deferral, long position, boolean rejectsGrowth, Supplier<SealLevel> seal) {
         this.keys = keys;
         this.deferral = deferral;
         this.position = position;
         this.rejectsGrowth = rejectsGrowth;
+        this.seal = seal;
+    }
+
+    SealLevel sealLevel() {
+        return seal.get();
     }
 
     /** @param mayDefer whether to delay the operation instead of waiting for a slow disk */
@@ -90,9 +98,18 @@ final class OperationRunner {
         }
         try {
             var outcome = outcomeOf(operation);
+            var level = seal.get();
+            if (level != SealLevel.SEAL_LEVEL_NONE
+                    && Seals.rejects(level, keys.writes().ownChanges())) {
+                return new Execution.Failed(Seals.rejection(level));
+            }
             return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Ran(outcome);
         } catch (Rejected rejected) {
-            return new Execution.Failed(rejected.outcome());
+            // A rejection such as WRONG_TYPE is a read too.
+            return new Execution.Failed(
+                    seal.get() == SealLevel.SEAL_LEVEL_ALL
+                            ? Seals.rejection(SealLevel.SEAL_LEVEL_ALL)
+                            : rejected.outcome());
         } catch (MeteredRows.LimitExceeded exceeded) {
             return failed(exceeded.reason, exceeded.getMessage());
         } catch (Limits.Exceeded exceeded) {

@@ -81,6 +81,12 @@ record OperationType(
         addKeyless(KindCase.STEP, operation -> operation.getStep().hasTurn(), OperationType::neverRun);
         addKeyless(KindCase.STEP_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
         addKeyless(KindCase.WAKE_UP_USED, operation -> true, (operation, keys, outcome) -> outcome.setCanceled(true));
+        addKeyless(KindCase.RUN, operation -> true, OperationType::neverRun);
+        addKeyless(KindCase.SEAL, operation -> true, OperationType::neverRun);
+        addKeyless(
+                KindCase.OPEN,
+                operation -> operation.getOpen().getCommandsList().stream().allMatch(DataCommands::isComplete),
+                OperationType::neverRun);
         addKeyless(KindCase.KIND_NOT_SET, operation -> false, OperationType::neverRun);
     }
 

@@ -17,6 +17,7 @@ final class RequestEvaluator {
     private final Deduplicator retries;
     private final WaiterService waiters;
     private final PartitionLocks locks;
+    private final PartitionLoad load;
 
     /** The connections that have a misrouted Redis command or transaction in the current request. */
     private final Set<Integer> misroutedConnections = new HashSet<>();
@@ -28,12 +29,14 @@ final class RequestEvaluator {
             ExpiryDebt.Admits admits,
             Deduplicator retries,
             WaiterService waiters,
-            PartitionLocks locks) {
+            PartitionLocks locks,
+            PartitionLoad load) {
         this.entry = entry;
         this.admits = admits;
         this.retries = retries;
         this.waiters = waiters;
         this.locks = locks;
+        this.load = load;
     }
 
     /** Evaluates as many operations as the entry accepts, and returns the cursor at its end. */
@@ -109,9 +112,15 @@ final class RequestEvaluator {
         if (operation.hasSlots() && !operation.getSlots().equals(SlotRanges.encode(entry.slots()))) {
             return answerMisrouted();
         }
-        return operation.hasWait() || operation.hasCancel()
-                ? waiters.add(operation, mayDefer, entry)
-                : addWrite(operation, mayDefer);
+        return switch (operation.getKindCase()) {
+            case RUN -> load.append(operation.getRun(), entry);
+            case SEAL -> load.seal(operation.getSeal(), entry);
+            case OPEN -> load.open(operation.getOpen(), entry);
+            default ->
+                operation.hasWait() || operation.hasCancel()
+                        ? waiters.add(operation, mayDefer, entry)
+                        : addWrite(operation, mayDefer);
+        };
     }
 
     private Verdict addWrite(Operation operation, boolean mayDefer) {

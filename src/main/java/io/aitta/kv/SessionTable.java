@@ -105,6 +105,11 @@ public final class SessionTable {
         return floorMillis;
     }
 
+    /** Treats all unknown sessions that started before this time, in Unix milliseconds, as forgotten. */
+    void raiseFloor(long millis) {
+        floorMillis = Math.max(floorMillis, millis);
+    }
+
     /** See {@link SessionCache#find}. */
     @Nullable
     Session find(ByteString client) {

@@ -36,6 +36,7 @@ final class StepResponder {
         keys.tick();
         outcome.setTimeMicros(keys.readTime())
                 .setRevision(keys.revision())
+                .setSeal(entry.sealLevel())
                 .setMayHoldCollections(keys.mayHoldCollections());
         keys.rows().growthRejection().ifPresent(outcome::setGrowthRejection);
         keys.following().ifPresent(outcome::setFollowing);

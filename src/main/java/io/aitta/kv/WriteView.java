@@ -164,6 +164,15 @@ final class WriteView extends KeySpace {
         return writes;
     }
 
+    void expectCollections() {
+        mayHoldCollections = true;
+    }
+
+    /** Makes the log's time at least this, in Unix milliseconds. */
+    void raiseTime(long millis) {
+        clock.raiseTo(millis, 0);
+    }
+
     boolean mayHoldCollections() {
         return mayHoldCollections;
     }

@@ -38,23 +38,31 @@ record Frontend(
         }));
         var messages = base.opened(new TopologyMessageCache(
                 link.view(), link.monitor(), link.addresses().forgotten()));
-        var admin = new AdminServiceFactory(
-                        link.view(),
-                        messages,
-                        link.monitor(),
-                        security.protection().access(),
-                        data.agents(),
-                        Duration.ofNanos(base.metrics().slowLog().thresholdNanos()),
-                        data.router(),
-                        settings.limits(),
-                        OrchestratorSettings.splits(settings.config()),
-                        report -> noteBackupProgress(base.replicas(), report))
-                .create(orchestrator, regionFailover(link, data));
+        var services = new AdminServiceFactory(
+                link.view(),
+                messages,
+                link.monitor(),
+                security.protection().access(),
+                data.agents(),
+                Duration.ofNanos(base.metrics().slowLog().thresholdNanos()),
+                data.router(),
+                settings.limits(),
+                OrchestratorSettings.splits(settings.config()),
+                report -> noteBackupProgress(base.replicas(), report));
+        var admin = services.create(orchestrator, regionFailover(link, data));
         var tables = new Routing(messages);
         var admission = new AdmissionControl(settings.limits());
         var health = new HealthChecks();
-        var backend =
-                new Servers.Backend(base.self(), link.system(), data, tables, admin, admission, base.metrics(), health);
+        var backend = new Servers.Backend(
+                base.self(),
+                link.system(),
+                data,
+                tables,
+                admin,
+                services.createLoads(orchestrator),
+                admission,
+                base.metrics(),
+                health);
         var servers = Servers.open(settings, security, backend, base.lifecycle());
         var ports = servers.ports(link.port(), link.peers().port());
         return new Frontend(servers, ports, messages, tables, admission, health);

@@ -31,6 +31,7 @@ import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.watch.ChangeTails;
 import io.aitta.proto.v1.Admin;
+import io.aitta.proto.v1.Loads;
 import io.aitta.security.BindAddressValidator;
 import io.aitta.security.Security;
 import java.net.InetSocketAddress;
@@ -58,6 +59,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
             DataPlane data,
             Routing tables,
             Function<Call, Admin> admin,
+            Function<Call, Loads> loads,
             AdmissionControl admission,
             Metrics metrics,
             HealthChecks health) {}
@@ -102,6 +104,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         scripts,
                         node.tables(),
                         node.admin(),
+                        node.loads(),
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
                         node.health()::isReady,
                         node.metrics())));

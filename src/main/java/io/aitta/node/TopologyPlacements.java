@@ -7,6 +7,7 @@ import io.aitta.common.Zones;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
+import io.aitta.topology.LoadInfo;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
@@ -64,6 +65,10 @@ public final class TopologyPlacements implements Placements {
         var now = onDisk.get();
         if (knowsThisNode(now, node)) {
             now.partitionsOn(node).forEach(partition -> held.add(partition.id()));
+            now.loads().stream()
+                    .flatMap(load -> load.partitions().stream())
+                    .filter(partition -> partition.isHeldBy(node))
+                    .forEach(partition -> held.add(partition.id()));
         }
         if (isHeldBy(node, PartitionId.META)) {
             held.add(PartitionId.META);
@@ -80,7 +85,7 @@ public final class TopologyPlacements implements Placements {
         }
         var now = onDisk.get();
         return knowsThisNode(now, node)
-                && now.partition(partition).filter(info -> info.isHeldBy(node)).isPresent();
+                && now.group(partition).filter(info -> info.isHeldBy(node)).isPresent();
     }
 
     @Override
@@ -95,7 +100,7 @@ public final class TopologyPlacements implements Placements {
         }
         var now = onDisk.get();
         return knowsThisNode(now, node)
-                && now.partition(partition).filter(info -> !info.isHeldBy(node)).isPresent();
+                && now.group(partition).filter(info -> !info.isHeldBy(node)).isPresent();
     }
 
     private static boolean isMeta(PartitionId partition) {
@@ -117,7 +122,7 @@ public final class TopologyPlacements implements Placements {
     /** Whether the topology says that the node's replica is a learner. */
     boolean isLearner(NodeId node, PartitionId partition) {
         return topology.get()
-                .partition(partition)
+                .group(partition)
                 .filter(info -> info.learners().contains(node))
                 .isPresent();
     }
@@ -140,10 +145,10 @@ public final class TopologyPlacements implements Placements {
         var known = cluster;
         if (isMeta(partition)
                 && known.isPresent()
-                && (now.partition(partition).isEmpty() || known.get().asOf().isNewerThan(now.epoch()))) {
+                && (now.group(partition).isEmpty() || known.get().asOf().isNewerThan(now.epoch()))) {
             return known.get().metaMembers();
         }
-        return now.partition(partition)
+        return now.group(partition)
                 .map(info -> info.replicas().stream().map(ReplicaInfo::node).toList())
                 .orElse(List.of());
     }
@@ -152,7 +157,7 @@ public final class TopologyPlacements implements Placements {
     public List<NodeId> nearestHoldersOf(PartitionId partition, NodeId node) {
         var now = topology.get();
         String zone = now.node(node).map(NodeInfo::zone).orElse("");
-        var voters = now.partition(partition).map(PartitionInfo::voters).orElse(List.of());
+        var voters = now.group(partition).map(PartitionInfo::voters).orElse(List.of());
         // Among equally near nodes, a voter goes first: the learner of a move may have no data yet.
         return holdersOf(partition).stream()
                 .sorted(Comparator.comparing((NodeId holder) -> Zones.distance(
@@ -163,7 +168,7 @@ public final class TopologyPlacements implements Placements {
 
     @Override
     public List<NodeId> votersOf(PartitionId partition) {
-        return topology.get().partition(partition).map(PartitionInfo::voters).orElse(List.of());
+        return topology.get().group(partition).map(PartitionInfo::voters).orElse(List.of());
     }
 
     @Override
@@ -172,14 +177,16 @@ public final class TopologyPlacements implements Placements {
     }
 
     private static List<PartitionInfo> siblingsIn(Topology topology, PartitionId partition) {
-        var named = topology.partitionsOf(partition.table());
+        var named = topology.loadOf(partition)
+                .map(LoadInfo::partitions)
+                .orElseGet(() -> topology.partitionsOf(partition.table()));
         return named.isEmpty() || named.get(0).id().tableEpoch() == partition.tableEpoch() ? named : List.of();
     }
 
     @Override
     public Optional<NodeId> primaryOf(PartitionId partition) {
         var now = topology.get();
-        return now.partition(partition)
+        return now.group(partition)
                 .map(now::routedLike)
                 .flatMap(PartitionInfo::primary)
                 .map(Primary::node);
@@ -187,18 +194,18 @@ public final class TopologyPlacements implements Placements {
 
     @Override
     public Term initialTermOf(PartitionId partition) {
-        // A merge creates only partition 0. The child of a later split continues its parent's log.
-        return onDisk.get()
-                .table(partition.table())
-                .filter(table -> table.partition(0).equals(partition))
+        // The child of a split continues its parent's log, and a coordinator may have been replaced.
+        var now = onDisk.get();
+        return now.group(partition)
+                .filter(group -> !group.message().hasParent() && !partition.isCoordinator())
+                .flatMap(group -> now.generationOf(partition))
                 .map(table -> Term.firstOfRecoveryEpoch(table.message().getInitialRecoveries()))
                 .orElseGet(() -> Placements.super.initialTermOf(partition));
     }
 
     @Override
     public Term termOf(PartitionId partition) {
-        var reported =
-                topology.get().partition(partition).map(PartitionInfo::term).orElse(Term.ZERO);
+        var reported = topology.get().group(partition).map(PartitionInfo::term).orElse(Term.ZERO);
         var confirmed = discarded.getOrDefault(partition, Term.ZERO);
         return confirmed.isNewerThan(reported) ? confirmed : reported;
     }
@@ -211,17 +218,16 @@ public final class TopologyPlacements implements Placements {
         }
         var initialVoters = isMeta(partition)
                 ? cluster.filter(known -> holdsMeta(node)).map(KnownCluster::initialVoters)
-                : now.partition(partition)
-                        .filter(info -> knowsThisNode(now, node))
-                        .map(PartitionInfo::initialVoters);
-        return initialVoters.filter(nodes -> nodes.contains(node)).map(nodes -> new Membership(nodes, List.of()));
+                : now.group(partition).filter(info -> knowsThisNode(now, node)).map(PartitionInfo::initialVoters);
+        var learners = now.group(partition).map(PartitionInfo::initialLearners).orElse(List.of());
+        return initialVoters.filter(nodes -> nodes.contains(node)).map(nodes -> new Membership(nodes, learners));
     }
 
     /** A coordinator that was replaced since the rebuild is another Raft group, in which this node has lost no vote. */
     private boolean hasDiscarded(PartitionId partition, Topology now) {
         Term then = discarded.get(partition);
         return then != null
-                && now.partition(partition)
+                && now.group(partition)
                         .filter(group -> partition.isCoordinator() && then.isOfEarlierRecoveryEpochThan(group.term()))
                         .isEmpty();
     }
@@ -229,7 +235,7 @@ public final class TopologyPlacements implements Placements {
     @Override
     public boolean hasOrderedIndex(PartitionId partition) {
         return topology.get()
-                .table(partition.table())
+                .generationOf(partition)
                 .filter(table -> table.message().getOptions().getOrderedIndex())
                 .isPresent();
     }
@@ -237,11 +243,11 @@ public final class TopologyPlacements implements Placements {
     @Override
     public SlotRange initialSlotsOf(PartitionId partition) {
         var now = topology.get();
-        var own = now.partition(partition).map(PartitionInfo::slots).orElse(SlotRange.ALL);
+        var own = now.group(partition).map(PartitionInfo::slots).orElse(SlotRange.ALL);
         var family = new HashSet<>(Set.of(partition.partition()));
         int last = own.last();
         // A child has a higher id than its parent, and higher slots.
-        for (var other : now.partitionsOf(partition.table())) {
+        for (var other : siblingsIn(now, partition)) {
             if (other.message().hasParent() && family.contains(other.message().getParent())) {
                 family.add(other.id().partition());
                 last = Math.max(last, other.slots().last());
@@ -259,5 +265,15 @@ public final class TopologyPlacements implements Placements {
                 // A replica may apply a split before this node's topology shows the child. So a partition is gone only
                 // if its whole table is.
                 && siblingsIn(now, partition).isEmpty();
+    }
+
+    @Override
+    public boolean isHidden(PartitionId partition) {
+        return topology.get().loadOf(partition).isPresent();
+    }
+
+    @Override
+    public boolean isSealWithdrawn(PartitionId partition, long sealEpoch) {
+        return topology.get().isSealWithdrawn(partition, sealEpoch);
     }
 }

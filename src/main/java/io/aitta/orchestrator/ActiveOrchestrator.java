@@ -213,7 +213,7 @@ final class ActiveOrchestrator extends Phase {
 
     private void onReports(List<PrimaryReport> news) {
         for (PrimaryReport report : news) {
-            if (topology.partition(report.partition()).isPresent()) {
+            if (topology.group(report.partition()).isPresent()) {
                 reports.merge(
                         report.partition(),
                         report,

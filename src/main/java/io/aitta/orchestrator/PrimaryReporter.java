@@ -102,10 +102,10 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
 
     /** Whether a report can be dropped: the topology has it, or the table or the replica is gone. */
     private static boolean isSettled(Topology topology, PartitionId id, Primary primary) {
-        PartitionInfo partition = topology.partition(id).orElse(null);
+        PartitionInfo partition = topology.group(id).orElse(null);
         if (partition == null) {
             // A replica may apply a split before its node learns of the child.
-            boolean isChild = topology.partition(id.sibling(0)).isPresent();
+            boolean isChild = topology.group(id.sibling(0)).isPresent();
             return !isChild
                     && !id.equals(PartitionId.META)
                     && id.tableEpoch() <= topology.epoch().value();

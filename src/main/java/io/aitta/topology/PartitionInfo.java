@@ -164,6 +164,18 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return new PartitionInfo(next.build());
     }
 
+    /** The nodes that are learners when the Raft group is bootstrapped. */
+    public List<NodeId> initialLearners() {
+        return record.getInitialLearnersList().stream().map(NodeId::new).toList();
+    }
+
+    /** Returns a copy of a new partition with one more learner, which is a member from the start. */
+    public PartitionInfo withInitialLearner(NodeId node) {
+        return new PartitionInfo(
+                        record.toBuilder().addInitialLearners(node.value()).build())
+                .with(ReplicaInfo.learner(node));
+    }
+
     public PartitionInfo withSlots(SlotRange slots) {
         var next = record.toBuilder();
         next.getPartitionBuilder().setFirstSlot(slots.first()).setLastSlot(slots.last());
@@ -175,7 +187,7 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
      * vote before they have its data.
      */
     PartitionInfo child(int number, SlotRange slots) {
-        var next = record.toBuilder();
+        var next = record.toBuilder().clearInitialLearners();
         next.getPartitionBuilder()
                 .setPartition(number)
                 .setParent(id.partition())

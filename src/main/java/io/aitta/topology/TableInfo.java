@@ -214,6 +214,25 @@ public final class TableInfo extends RecordView<TableRecord> {
                 .setInitialRecoveries(table.getRecoveries()));
     }
 
+    /** Returns an empty generation with this table's settings, whose Raft groups begin in the given recovery epoch. */
+    public TableInfo generation(Epoch created, int partitions, int recoveryEpoch, String source) {
+        return with(table -> table.setCreatedEpoch(created.value())
+                .setPartitions(partitions)
+                .clearPartitionsWanted()
+                .setRecoveries(recoveryEpoch)
+                .setInitialRecoveries(recoveryEpoch)
+                .setLoadSource(source));
+    }
+
+    /** Returns a copy with the options of another generation, except for the ordered index, which depends on the rows. */
+    public TableInfo withOptionsOf(TableInfo other) {
+        var options = other.message().getOptions().toBuilder().clearOrderedIndex();
+        if (message().getOptions().hasOrderedIndex()) {
+            options.setOrderedIndex(message().getOptions().getOrderedIndex());
+        }
+        return with(table -> table.setOptions(options).setSharded(other.isSharded()));
+    }
+
     public TableInfo afterRecovery() {
         return with(table -> table.setRecoveries(table.getRecoveries() + 1));
     }

@@ -52,6 +52,7 @@ public final class Topology {
     private final Map<String, List<PartitionInfo>> partitions;
     private final Map<String, PartitionInfo> coordinators = new HashMap<>();
     private final Moves moves;
+    private final Map<String, LoadInfo> loads = new TreeMap<>();
     private final List<RemovedNodeRecord> removed;
     private final List<User> users;
     private final Set<String> removedIncarnations = new HashSet<>();
@@ -135,12 +136,23 @@ public final class Topology {
         }
         this.tables = ordered(tablesByName);
         this.partitions = ordered(partitionsByTable);
+        otherFields.getLoadsList().stream().map(LoadInfo::new).forEach(this::add);
         checkMoves();
         for (PartitionInfo child : partitions()) {
             child.splittingFrom().ifPresent(parent -> {
                 splitting.put(parent, child.id());
                 splitting.put(child.id(), parent);
             });
+        }
+    }
+
+    private void add(LoadInfo load) {
+        check(load.table(), load.partitions(), nodes);
+        boolean isNewest = table(load.name())
+                .map(old -> load.table().createdEpoch().isNewerThan(old.createdEpoch()))
+                .orElse(!load.isMerge());
+        if (!isNewest || loads.put(load.name(), load) != null) {
+            throw new IllegalArgumentException("the load of table '" + load.name() + "' does not fit the topology");
         }
     }
 
@@ -275,6 +287,44 @@ public final class Topology {
     public Optional<PartitionInfo> partition(PartitionId id) {
         return partition(id.table(), id.partition())
                 .filter(partition -> partition.id().equals(id));
+    }
+
+    /** The unfinished loads, sorted by table. Only the methods that say so include their generations. */
+    public Collection<LoadInfo> loads() {
+        return Collections.unmodifiableCollection(loads.values());
+    }
+
+    public Optional<LoadInfo> load(String table) {
+        return Optional.ofNullable(loads.get(table));
+    }
+
+    /** The unfinished load to whose generation a partition belongs. */
+    public Optional<LoadInfo> loadOf(PartitionId id) {
+        return load(id.table()).filter(load -> load.generation() == id.tableEpoch());
+    }
+
+    /** The generation of a table to which a partition belongs, which may be that of a load. */
+    public Optional<TableInfo> generationOf(PartitionId id) {
+        return table(id.table())
+                .filter(table -> table.createdEpoch().value() == id.tableEpoch())
+                .or(() -> loadOf(id).map(LoadInfo::table));
+    }
+
+    /** Like {@link #partition(PartitionId)}, but also finds the partitions of loads. */
+    public Optional<PartitionInfo> group(PartitionId id) {
+        return partition(id).or(() -> loadOf(id)
+                .filter(load -> id.partition() < load.partitions().size())
+                .map(load -> load.partitions().get(id.partition())));
+    }
+
+    /**
+     * Whether a partition may ignore the seal of a topology epoch, because the load was cancelled or its attempt to switch was
+     * aborted. No later switch relies on that seal, so this is safe however old this topology is.
+     */
+    public boolean isSealWithdrawn(PartitionId id, long sealEpoch) {
+        return epoch.value() >= sealEpoch
+                && partition(id.sibling(0)).isPresent()
+                && load(id.table()).filter(load -> load.hasSeal(sealEpoch)).isEmpty();
     }
 
     /** Empty if there is no such table, or it has no partition of that number. */

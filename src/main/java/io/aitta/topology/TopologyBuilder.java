@@ -16,6 +16,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /**
@@ -29,6 +30,7 @@ public final class TopologyBuilder {
     private final Map<String, TableInfo> tables = new HashMap<>();
     private final Map<String, List<PartitionInfo>> partitions = new HashMap<>();
     private final Map<String, User> users = new HashMap<>();
+    private final Map<String, LoadInfo> loads = new TreeMap<>();
     private final Map<Long, Move> moves = new TreeMap<>();
     private final List<Move> ended;
     private long movesBegun;
@@ -40,6 +42,7 @@ public final class TopologyBuilder {
         this.base = base;
         base.nodes().forEach(this::put);
         base.users().forEach(this::put);
+        base.loads().forEach(this::put);
         removed = new ArrayList<>(base.removed());
         base.tables().forEach(table -> put(table, base.groupsOf(table.name())));
         base.moves().inProgress().forEach(this::put);
@@ -72,6 +75,8 @@ public final class TopologyBuilder {
      * stays in the topology.
      */
     public TopologyBuilder removeDirectoryOf(NodeId id) {
+        // The Raft groups of a load never change their members.
+        cancelLoads(load -> load.isOn(id), "node " + id + " has lost its replicas");
         String incarnation = requireNonNull(nodes.get(id)).incarnation();
         if (!base.isRemoved(incarnation)) {
             removed.add(RemovedNodeRecord.newBuilder()
@@ -97,6 +102,7 @@ public final class TopologyBuilder {
      * {@link #build(Epoch, String)}.
      */
     public TopologyBuilder replaceCluster() {
+        cancelLoads(load -> true, "the cluster was replaced");
         otherFields.addFormerClusterIds(base.clusterId());
         return this;
     }
@@ -147,6 +153,24 @@ public final class TopologyBuilder {
         return this;
     }
 
+    public TopologyBuilder put(LoadInfo load) {
+        loads.put(load.name(), load);
+        return this;
+    }
+
+    public TopologyBuilder removeLoad(String table) {
+        loads.remove(table);
+        return this;
+    }
+
+    /** Removes loads with their generations, and describes that. */
+    public TopologyBuilder cancelLoads(Predicate<LoadInfo> which, String why) {
+        for (LoadInfo load : loads.values().stream().filter(which).toList()) {
+            removeLoad(load.name()).describe("the load of table '%s' was cancelled: %s", load.name(), why);
+        }
+        return this;
+    }
+
     public TopologyBuilder put(User user) {
         users.put(user.getName(), user);
         return this;
@@ -157,8 +181,12 @@ public final class TopologyBuilder {
         return this;
     }
 
-    /** Changes an existing partition. */
+    /** Changes an existing partition, which may be that of a load. */
     public TopologyBuilder update(PartitionId id, UnaryOperator<PartitionInfo> change) {
+        LoadInfo load = loads.get(id.table());
+        if (load != null && load.generation() == id.tableEpoch()) {
+            return put(load.with(change.apply(load.partitions().get(id.partition()))));
+        }
         List<PartitionInfo> ofTable = siblingsOf(id);
         int position = id.isCoordinator() ? ofTable.size() - 1 : id.partition();
         ofTable.set(position, change.apply(ofTable.get(position)));
@@ -263,6 +291,10 @@ public final class TopologyBuilder {
                 new Moves(movesBegun, List.copyOf(moves.values()), ended, balancingPaused),
                 removed.subList(Math.max(0, removed.size() - Topology.REMOVED_KEPT), removed.size()),
                 users.values(),
-                otherFields.build());
+                otherFields
+                        .clearLoads()
+                        .addAllLoads(
+                                loads.values().stream().map(LoadInfo::record).toList())
+                        .build());
     }
 }

@@ -18,7 +18,9 @@ import io.aitta.config.LimitSettings;
 import io.aitta.config.SettingsReport;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Tracing;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Http;
+import io.aitta.proto.v1.Loads;
 import io.aitta.security.PortSecurity;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
@@ -72,6 +74,7 @@ public final class OpenServer implements AutoCloseable {
                 new ScriptRegistry(partitions),
                 new Routing(topology),
                 admin.service,
+                OpenServer::noLoads,
                 OpenServer::httpService,
                 ready::get,
                 metrics);
@@ -132,5 +135,10 @@ public final class OpenServer implements AutoCloseable {
             throw new AssertionError(corrupt);
         }
         throw new AssertionError("no " + type.getSimpleName() + " in " + StatusProto.fromThrowable(failure));
+    }
+
+    /** Loads need real replicas, so their tests use a node. */
+    public static Loads noLoads(Call call) {
+        throw ApiException.of(ErrorReason.NO_ORCHESTRATOR, "this server has no cluster");
     }
 }

@@ -11,6 +11,7 @@ import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
+import io.aitta.proto.v1.LoadProto;
 import io.aitta.proto.v1.OptionsProto;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,6 +35,7 @@ class ProtoStyleTest {
             AdminProto.getDescriptor(),
             BackupProto.getDescriptor(),
             ErrorsProto.getDescriptor(),
+            LoadProto.getDescriptor(),
             HttpProto.getDescriptor(),
             OptionsProto.getDescriptor());
 

@@ -76,13 +76,17 @@ record AdminCommandSender(
      * {@link ApiException} unless the command succeeds.
      */
     CompletionStage<OrchestratorReply.Done> send(Message command, Call call) {
+        return send(command, call, call.deadlineNanos());
+    }
+
+    CompletionStage<OrchestratorReply.Done> send(Message command, Call call, long deadlineNanos) {
         if (command.getSerializedSize() > MAX_COMMAND_BYTES) {
             throw ApiException.of(
                     ErrorReason.REQUEST_TOO_LARGE,
                     "an admin command has at most " + MAX_COMMAND_BYTES + " bytes, not " + command.getSerializedSize());
         }
         check(command);
-        return orchestrator.apply(command, call.deadlineNanos()).thenApply(response -> done(response, call));
+        return orchestrator.apply(command, deadlineNanos).thenApply(response -> done(response, call));
     }
 
     /** Like {@link #send}, for a command whose response contains only the new topology epoch. */

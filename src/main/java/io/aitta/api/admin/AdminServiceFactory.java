@@ -14,6 +14,7 @@ import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.FailOverRequest;
+import io.aitta.proto.v1.Loads;
 import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.security.Authorizer;
@@ -92,5 +93,14 @@ public record AdminServiceFactory(
                 failover,
                 continuousBackup,
                 call);
+    }
+
+    /** Like {@link #create(CompletionStage, RegionFailover)}, for the service Loads. */
+    public Function<Call, Loads> createLoads(CompletionStage<OrchestratorClient> orchestrator) {
+        var commands = new AdminCommandSender(
+                view,
+                (command, deadlineNanos) -> orchestrator.thenCompose(there -> there.submit(command, deadlineNanos)));
+        var live = new LiveStateCollector(agents, health);
+        return call -> new LoadService(commands, view, live, partitions, limits, call);
     }
 }

@@ -44,6 +44,7 @@ import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
+import io.aitta.topology.LoadInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Regions;
 import io.aitta.topology.TableInfo;
@@ -224,6 +225,7 @@ final class CheckRules {
         findings.addAll(new RegionChecks(cluster).advice());
         findings.addAll(new LockChecks(cluster.topology(), cluster.reports()).findings());
         cluster.topology().tables().forEach(this::splits);
+        cluster.topology().loads().forEach(this::load);
         cluster.reports().nodes().forEach(this::expiry);
         cluster.reports().nodes().forEach(this::indexes);
         cluster.reports().nodes().forEach(this::seeds);
@@ -660,6 +662,18 @@ final class CheckRules {
         }
     }
 
+    /** The cluster cannot tell whether the command of a load is still running, so every load is reported. */
+    private void load(LoadInfo load) {
+        String pause = load.switchEpoch() != 0 ? "reads and writes" : load.isMerge() ? "writes" : "";
+        add(
+                        pause.isEmpty() ? CHECK_VERDICT_DEGRADED : CHECK_VERDICT_CRITICAL,
+                        CheckKind.CHECK_KIND_LOAD,
+                        load.advice() + ". It began at "
+                                + Instant.ofEpochSecond(load.message().getStartedMillis() / 1_000)
+                                + (pause.isEmpty() ? "" : ", and the table rejects " + pause + " until it ends"))
+                .setTable(load.name());
+    }
+
     /** Reports splits that are in progress or advisable. The verdict stays healthy, because no data is at risk. */
     private void splits(TableInfo table) {
         boolean hasIndexes =
@@ -670,7 +684,7 @@ final class CheckRules {
                             CHECK_KIND_SPLIT,
                             "table " + table.name()
                                     + " is paused for a merge, and rejects reads and writes. If 'aitta table merge'"
-                                    + " is no longer running, repeat it")
+                                    + " is no longer running, repeat it with release 0.4.0")
                     .setTable(table.name());
         }
         if (table.awaitsSplits()) {

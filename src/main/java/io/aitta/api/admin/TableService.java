@@ -53,7 +53,7 @@ record TableService(
         LimitSettings limits,
         PartitionAccess access) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
-        checkValueLimit(request.getOptions());
+        checkValueLimit(request.getOptions(), limits);
         return commands.send(request, call).thenApply(done -> {
             var response = CreateTableResponse.newBuilder()
                     .setEpoch(done.epoch())
@@ -64,7 +64,7 @@ record TableService(
     }
 
     CompletionStage<AlterTableResponse> alterTable(AlterTableRequest request, Call call) {
-        checkValueLimit(request.getOptions());
+        checkValueLimit(request.getOptions(), limits);
         return commands.send(request, call).thenApply(done -> {
             var response = AlterTableResponse.newBuilder().setEpoch(done.epoch());
             tableIfKnown(messages.current(), request.getName()).ifPresent(response::setTable);
@@ -134,7 +134,7 @@ record TableService(
         return response.build();
     }
 
-    private void checkValueLimit(TableOptions options) {
+    static void checkValueLimit(TableOptions options, LimitSettings limits) {
         if (Integer.compareUnsigned(options.getMaxValueBytes(), limits.valueBytes()) > 0) {
             throw ApiException.inField(
                     ErrorReason.BAD_OPTION,

@@ -27,6 +27,8 @@ import io.aitta.proto.v1.Http;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.Kv;
 import io.aitta.proto.v1.KvProto;
+import io.aitta.proto.v1.LoadProto;
+import io.aitta.proto.v1.Loads;
 import io.aitta.security.PortSecurity;
 import io.grpc.health.v1.Health;
 import io.grpc.health.v1.HealthProto;
@@ -48,7 +50,7 @@ import org.apache.pekko.stream.SharedKillSwitch;
 import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
 
 /**
- * The node's gRPC port: HTTP/2, with or without TLS. It serves Kv, Admin and Backup, the standard health service, and
+ * The node's gRPC port: HTTP/2, with or without TLS. It serves Kv, Admin, Backup and Loads, the standard health service, and
  * server reflection. The settings of the HTTP server are in aitta-grpc.conf.
  */
 public final class GrpcServer {
@@ -57,6 +59,7 @@ public final class GrpcServer {
                     KvProto.getDescriptor(),
                     AdminProto.getDescriptor(),
                     BackupProto.getDescriptor(),
+                    LoadProto.getDescriptor(),
                     HealthProto.getDescriptor())
             .map(file -> file.getServices().get(0))
             .toList();
@@ -101,6 +104,7 @@ public final class GrpcServer {
             ScriptRegistry scripts,
             Routing routing,
             Function<Call, Admin> admin,
+            Function<Call, Loads> loads,
             Function<Call, Http> http,
             BooleanSupplier ready,
             Metrics metrics) {}
@@ -161,6 +165,7 @@ public final class GrpcServer {
                         Rpc.allOf(KvProto.getDescriptor(), Kv.class, kv, recorder),
                         Rpc.allOf(AdminProto.getDescriptor(), Admin.class, services.admin(), recorder),
                         Rpc.allOf(BackupProto.getDescriptor(), Backup.class, backup, recorder),
+                        Rpc.allOf(LoadProto.getDescriptor(), Loads.class, services.loads(), recorder),
                         Rpc.allOf(HealthProto.getDescriptor(), Health.class, call -> health, recorder),
                         Rpc.allOf(HttpProto.getDescriptor(), Http.class, services.http(), recorder))
                 .flatMap(List::stream)

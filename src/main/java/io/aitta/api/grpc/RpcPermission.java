@@ -28,7 +28,7 @@ final class RpcPermission {
         this.name = method.getService().getName() + "/" + method.getName();
         // Load balancers call the standard health service without a token. Its .proto file does not have our options.
         this.isOpen = method.getFile().equals(HealthProto.getDescriptor());
-        this.isMutation = !options.getExtension(AnnotationsProto.http).hasGet();
+        this.isMutation = !options.getExtension(AnnotationsProto.http).hasGet() && !access.getUnaudited();
         this.role = access.getRole() == Access.Role.ROLE_UNSPECIFIED ? Access.Role.ROLE_ADMIN : access.getRole();
         this.table = method.getInputType().findFieldByName(access.getTable());
         if (table == null && !access.getTable().isEmpty()) {

@@ -102,7 +102,7 @@ public final class ReadFreshness {
     private static ReadFreshness session(List<Position> positions, TableRoutes table) {
         Map<Integer, Long> seen = new HashMap<>();
         for (Position position : positions) {
-            if (position.getTableEpoch() > table.knownEpoch()) {
+            if (position.getTableEpoch() > table.tableEpoch()) {
                 // The client has seen a newer table of this name. This node still routes to the older table, so only a
                 // primary with a lease may serve the read.
                 return STRONG;

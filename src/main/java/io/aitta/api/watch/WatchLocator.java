@@ -86,7 +86,9 @@ final class WatchLocator {
     ApiException error(PartitionAccess.Rejection rejection) {
         return rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
                         && routing.now().isDropped(table.id(0))
-                ? ApiException.of(ErrorReason.TABLE_NOT_FOUND, "the table '" + table.name() + "' has been dropped")
+                ? ApiException.of(
+                                ErrorReason.TABLE_NOT_FOUND,
+                                "the table '" + table.name() + "' has been dropped or replaced")
                         .with("table", table.name())
                 : ApiException.of(rejection);
     }

@@ -71,7 +71,7 @@ record WatchToken(TableRoutes table, List<WatchPosition> positions) {
             }
             long tableEpoch = in.readUInt64();
             int recoveries = in.readUInt32();
-            if (tableEpoch > table.knownEpoch()
+            if (tableEpoch > table.tableEpoch()
                     || tableEpoch == table.tableEpoch() && recoveries > table.recoveries()) {
                 throw ApiException.of(
                         ErrorReason.PARTITION_NOT_FOUND,

@@ -129,7 +129,7 @@ public interface RestoreTarget {
         }
 
         private AittaTable keysOf(String table) {
-            return client.table(table).withMergeId(mergeId);
+            return client.table(table);
         }
 
         @Override

@@ -41,6 +41,7 @@ import picocli.CommandLine.Parameters;
             TableCommand.AlterCommand.class,
             TableSplitCommand.class,
             TableMergeCommand.class,
+            TableCancelLoadCommand.class,
             TableCommand.ListCommand.class,
             TableCommand.DescribeCommand.class,
             TableCommand.DropCommand.class

@@ -1,129 +1,105 @@
 package io.aitta.cli.cluster;
 
-import com.google.common.collect.Comparators;
-import io.aitta.backup.BackupException;
-import io.aitta.backup.BackupProgress;
-import io.aitta.backup.restore.Merge;
-import io.aitta.backup.restore.Restore;
 import io.aitta.cli.command.CommandException;
+import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.LoadDisplay;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
-import io.aitta.proto.v1.AlterTableRequest;
-import io.aitta.proto.v1.MergeStep;
-import io.aitta.proto.v1.MergeStepKind;
-import java.io.IOException;
-import java.nio.file.Path;
+import io.aitta.client.AittaException;
+import io.aitta.common.Exceptions;
+import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.RowTotals;
+import io.aitta.proto.v1.Table;
+import io.aitta.transfer.load.LoadException;
+import io.aitta.transfer.load.LoadTarget;
+import io.aitta.transfer.load.TableLoader;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
-/** Returns a split table to one partition: see {@link Merge}. */
+/** Returns a split table to one partition, by a load: see {@link TableLoader}. */
 @Command(
         name = "merge",
         description = {
-            "Returns a split table to one partition, by a backup and a restore.",
-            "The table is paused meanwhile: all its reads and writes are rejected, for the time of --grace and "
-                    + "about 1 to 4 minutes for each GB. It keeps its name, options and keys, and then splits only on command. "
-                    + "All nodes must be up, and each replica's node needs space for the whole table.",
-            "If the command is interrupted, the table stays paused. Repeat the command with the same location, "
-                    + "which may have the only copy of the keys until then.",
-            BackupCommand.S3_HELP
+            "Returns a split table to one partition.",
+            "The cluster copies the table, verifies the copy, and then switches to it. Meanwhile the table serves reads, and "
+                    + "rejects writes. It keeps its name, options, keys and versions, and then splits only on command. "
+                    + "Each replica's node needs free space for the whole table.",
+            "Ctrl-C or a failure cancels the merge. If the command is killed, writes stay paused: repeat the command to "
+                    + "resume the merge, or run 'aitta table cancel-load'."
         },
-        footerHeading =
-                """
-                JSON: {"partitions","backup","rows","bytes","expired","millis"}; with --cancel, that of 'table alter'
-                """,
-        footer = {"  aitta table merge default /backups/merge", "  aitta table merge default --cancel"})
+        footerHeading = """
+            JSON: {"partitions","rows","bytes","millis"}
+            """,
+        footer = "  aitta table merge default")
 final class TableMergeCommand extends AdminCliCommand.ForTable {
-    /** A call that times out can leave the table paused, which is worse than waiting for a slow node. */
-    private static final Duration MIN_DEADLINE = Duration.ofSeconds(30);
-
-    @Parameters(index = "1", arity = "0..1", paramLabel = "LOCATION", description = BackupCommand.LOCATION)
-    private @Nullable String location;
-
-    @Option(
-            names = "--grace",
-            paramLabel = "TIME",
-            description = "How long to wait for the requests that began before the pause. It must cover the longest "
-                    + "deadline of any client (default: 60s, as aitta.grpc.max-deadline).")
-    private Duration grace = Duration.ofSeconds(60);
-
-    @Option(names = "--temp-dir", paramLabel = "DIR", description = "As for 'aitta restore' (default: /tmp).")
-    private Path temporary = Restore.Options.DEFAULT.temporary();
-
-    @Option(names = "--cancel", description = "End the pause of a merge that has not replaced the table yet.")
-    private boolean cancel;
-
-    @Option(names = "--yes", description = "Do not ask before the pause.")
+    @Option(names = "--yes", description = "Do not ask before the writes are paused.")
     private boolean yes;
 
     @Mixin
     private ProgressMixin progress;
 
+    private volatile boolean isStopped;
+
+    record Result(int partitions, long rows, long bytes, long millis) {}
+
     @Override
     int execute() {
-        if (cancel == (location != null)) {
-            throw CommandException.badInput("give either a location for the backup or --cancel");
+        Table old = describeTable(table).getTable();
+        if (old.getPartitions() == 1 && !old.hasMerge()) {
+            return printResult("table " + table + " has 1 partition already", () -> Json.of(new Result(1, 0, 0, 0)));
         }
-        return location == null ? cancelMerge() : merge(location);
+        if (!yes) {
+            confirm("Table " + table + " rejects writes until the merge is complete.", table, "--yes");
+        }
+        progress.start();
+        RowTotals copied = merge(old);
+        progress.finish(copied.getKeys(), copied.getBytes());
+        Duration took = progress.elapsed();
+        return printResult(
+                "table " + table + " has 1 partition: copied " + Text.count(copied.getKeys(), "key") + " in "
+                        + Durations.format(took),
+                () -> Json.of(new Result(1, copied.getKeys(), copied.getBytes(), took.toMillis())));
     }
 
-    private int cancelMerge() {
-        var step = MergeStep.newBuilder().setKind(MergeStepKind.MERGE_STEP_KIND_CANCEL);
-        var response = admin().alterTable(AlterTableRequest.newBuilder()
-                .setName(table)
-                .setMerge(step)
-                .build());
-        return printResult("table " + table + " is in service, epoch " + response.getEpoch(), response);
-    }
-
-    private int merge(String backupLocation) {
-        if (!yes && describeTable(table).getTable().getPartitions() > 1) {
-            confirm("Table " + table + " rejects all reads and writes until the merge is complete.", table, "--yes");
-        }
-        var options = new Merge.Options(table, grace, Comparators.max(settings().timeout(), MIN_DEADLINE), temporary);
-        try (var backups = BackupLocations.open(backupLocation, io().environment())) {
-            progress.start();
-            var result = new Merge(client(), backups, options, new ProgressListener()).run();
-            progress.finish(result.rows(), result.bytes());
-            Duration took = progress.elapsed();
-            String work = result.backup() == 0
-                    ? " already"
-                    : ": restored " + Text.count(result.rows(), "key") + " from backup " + result.backup() + ", in "
-                            + Durations.format(took);
-            return printResult(
-                    "table " + table + " has " + Text.count(result.partitions(), "partition") + work,
-                    () -> Json.of(result).put("millis", took.toMillis()));
-        } catch (BackupException | IOException e) {
-            throw BackupCommand.failed(e);
+    @SuppressWarnings("try")
+    private RowTotals merge(Table old) {
+        var request = BeginLoadRequest.newBuilder()
+                .setTable(table)
+                .setMode(LoadMode.LOAD_MODE_MERGE)
+                .setReplacesEpoch(old.getCreatedEpoch())
+                .setDescription("merge")
+                .setSource("merge")
+                .build();
+        var loader = TableLoader.begin(
+                LoadTarget.of(client()), request, new LoadDisplay(progress, this::warn), () -> isStopped);
+        try (var interrupts = InterruptHandler.onCtrlC(() -> isStopped = true)) {
+            RowTotals copied = loader.merge();
+            loader.finish(List.of());
+            return copied;
+        } catch (LoadException | AittaException failure) {
+            cancel(loader);
+            throw failure instanceof LoadException ? CommandException.rejected(failure.getMessage()) : failure;
         }
     }
 
-    private final class ProgressListener implements Merge.Listener {
-        @Override
-        public void paused() {
-            warn("table " + table + " is paused; if this command is interrupted, repeat it. Waiting "
-                    + Durations.format(grace) + " for earlier requests");
-        }
-
-        @Override
-        public void backingUp(BackupProgress.State now) {
-            progress.update(now.done(), now.total(), () -> "making the backup");
-        }
-
-        @Override
-        public void restoring(Restore.State now) {
-            RestoreCommand.show(progress, now);
-        }
-
-        @Override
-        public void warn(String warning) {
-            TableMergeCommand.this.warn(warning);
+    private void cancel(TableLoader loader) {
+        try {
+            loader.cancel();
+            warn("the merge is cancelled; table " + table + " is unchanged, and accepts writes");
+        } catch (AittaException failure) {
+            warn(
+                    failure.reason() == ErrorReason.LOAD_CONFLICT
+                            ? Exceptions.messageOf(failure)
+                            : "table " + table
+                                    + " may still reject writes; repeat the merge, or run 'aitta table cancel-load "
+                                    + table + "'");
         }
     }
 }

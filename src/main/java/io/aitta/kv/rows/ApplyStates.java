@@ -48,6 +48,7 @@ public final class ApplyStates {
                             .map(key -> ByteString.copyFrom(key.asReadOnlyByteBuffer()))
                             .toList()));
         }
+        advanceLoad(state, effects);
         if (effects.hasSplit()) {
             var owned = SlotRanges.of(state);
             var departing = SlotRanges.decode(effects.getSplit().getSlots());
@@ -60,5 +61,23 @@ public final class ApplyStates {
         return state.setTimestampMillis(effects.getTimestampMillis())
                 .setRevision(effects.getRevision())
                 .setSessionFloorMillis(effects.getSessionFloorMillis());
+    }
+
+    private static void advanceLoad(ApplyStateRecord.Builder state, Effects effects) {
+        if (effects.hasSeal()) {
+            state.setSeal(effects.getSeal());
+        }
+        if (effects.hasLoad()) {
+            state.setLoad(effects.getLoad());
+        }
+        if (!effects.getRun().isEmpty()) {
+            state.setLastRunIndex(state.getAppliedIndex())
+                    .setMayHoldCollections(effects.getLoad().getHasCollections());
+        }
+    }
+
+    /** Whether a replica has applied some runs of a load, but not the last one. */
+    public static boolean isLoading(ApplyStateRecordOrBuilder state) {
+        return state.hasLoad() && !state.getLoad().getProgress().getIsComplete();
     }
 }

@@ -24,6 +24,9 @@ public final class EffectsCodec {
     /** The version of an entry that changes the locks of transactions across partitions, or a search index. */
     public static final int LOCKS_RECORD_VERSION = 9;
 
+    /** The version of an entry with a step of a load, or with a seal. */
+    public static final int LOAD_RECORD_VERSION = 10;
+
     private EffectsCodec() {}
 
     public static byte[] encode(Effects.Builder effects) {
@@ -32,6 +35,9 @@ public final class EffectsCodec {
 
     /** Completes the effects of an entry with the lowest record version that has all their fields. */
     public static Effects withRecordVersion(Effects.Builder effects) {
+        if (effects.hasLoad() || effects.hasSeal()) {
+            return effects.setRecordVersion(LOAD_RECORD_VERSION).build();
+        }
         int version = RECORD_VERSION;
         boolean changesIndex = false;
         for (var change : effects.getChangesList()) {
@@ -56,10 +62,10 @@ public final class EffectsCodec {
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
         }
-        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > LOCKS_RECORD_VERSION) {
+        if (effects.getRecordVersion() < RECORD_VERSION || effects.getRecordVersion() > LOAD_RECORD_VERSION) {
             throw new IllegalArgumentException("a log entry has record version "
                     + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads versions "
-                    + RECORD_VERSION + " to " + LOCKS_RECORD_VERSION);
+                    + RECORD_VERSION + " to " + LOAD_RECORD_VERSION);
         }
         return effects;
     }

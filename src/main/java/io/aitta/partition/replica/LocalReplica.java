@@ -31,6 +31,7 @@ import io.aitta.partition.replica.snapshot.SnapshotSource;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.record.v1.Publication;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -79,6 +80,8 @@ public final class LocalReplica implements SnapshotSource {
 
     final TransactionMetrics transactions;
 
+    final Generation generation;
+
     final ElectionQueue.Ticket electionTicket;
 
     /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
@@ -105,7 +108,7 @@ public final class LocalReplica implements SnapshotSource {
 
     /** @param node the replicas of the node, which need not include this one yet */
     LocalReplica(NodeId self, PartitionId id, ActorRef<Replica.Command> actor, ReplicaStore store, LocalReplicas node) {
-        this(self, id, actor, store, node, ReplicaMetrics.none());
+        this(self, id, actor, store, node, ReplicaMetrics.none(), Generation.CURRENT);
     }
 
     LocalReplica(
@@ -114,7 +117,9 @@ public final class LocalReplica implements SnapshotSource {
             ActorRef<Replica.Command> actor,
             ReplicaStore store,
             LocalReplicas node,
-            ReplicaMetrics metrics) {
+            ReplicaMetrics metrics,
+            Generation generation) {
+        this.generation = generation;
         this.transactions = metrics.transactions();
         this.self = self;
         this.node = node;
@@ -123,7 +128,7 @@ public final class LocalReplica implements SnapshotSource {
         this.actor = actor;
         this.store = store;
         this.progress = new ReplicaProgress(id, store, resources.stalls(), node.changes);
-        this.reads = new ReadGate(self, id, store, progress, resources, this::noteFailure);
+        this.reads = new ReadGate(self, id, store, progress, resources, generation, this::noteFailure);
         this.cachedEntries = resources.logCache().newTail();
         this.electionTicket = resources.elections().newTicket(id);
         this.changes = new ChangeLog(cachedEntries);
@@ -155,6 +160,12 @@ public final class LocalReplica implements SnapshotSource {
                 brokenInvariant = cause.getMessage();
             }
         }
+    }
+
+    /** Whether the partition may change its keys: it is not sealed, and not part of an unfinished load. */
+    public boolean acceptsWrites() {
+        return !generation.isHidden().getAsBoolean()
+                && generation.sealLevelOf(store.applyState()) == SealLevel.SEAL_LEVEL_NONE;
     }
 
     public ReadGate reads() {

@@ -274,6 +274,7 @@ class PartitionProposer implements Proposer {
         if (evaluator == null) {
             ReplicaStore store = local.store();
             evaluator = new Evaluator(store.rows(), store.applyState(), context.settingsFor(status));
+            evaluator.withdrawSeals(local.generation.isSealWithdrawn());
         }
         term = status.term();
         return evaluator;

@@ -23,6 +23,7 @@ import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReadBugs;
@@ -81,6 +82,7 @@ public final class ReadGate {
     private final ReadLocks locks;
     private final ReplicaProgress progress;
     private final NodeResources resources;
+    private final Generation generation;
     private final NodeClock clock;
     private final RequestWatch watch;
     private final LongAdder readsServed;
@@ -95,6 +97,7 @@ public final class ReadGate {
             ReplicaStore store,
             ReplicaProgress progress,
             NodeResources resources,
+            Generation generation,
             Consumer<Invariant.Broken> onBroken) {
         this.onBroken = onBroken;
         this.self = self;
@@ -105,6 +108,7 @@ public final class ReadGate {
                 new AppliedRemovals(resources.removals(), store.applyState().getRevision());
         this.progress = progress;
         this.resources = resources;
+        this.generation = generation;
         this.clock = resources.clock();
         this.watch = resources.stalls().stuck().requestsOf(id);
         this.readsServed = resources.counters().readsServed();
@@ -251,7 +255,13 @@ public final class ReadGate {
 
     private <T> Optional<T> readChecked(ReadLevel level, Function<Permission, T> reading, Consumer<T> otherwise) {
         try {
-            return leavesReadsToPeers() ? Optional.empty() : readIfAllowed(level, reading, otherwise);
+            Optional<T> read = leavesReadsToPeers() ? Optional.empty() : readIfAllowed(level, reading, otherwise);
+            // The seal is checked last: a replica may have applied it, and become the primary, since the read began.
+            if (read.isPresent() && isSealedFor(level)) {
+                otherwise.accept(read.get());
+                return Optional.empty();
+            }
+            return read;
         } catch (StoreException failure) {
             // This may be the read that has found the corruption.
             if (leavesReadsToPeers()) {
@@ -264,6 +274,16 @@ public final class ReadGate {
             onBroken.accept(broken);
             throw new StoreException(Exceptions.messageOf(broken), broken);
         }
+    }
+
+    /**
+     * Whether a read must be rejected because the next generation of the table may be in service. A read that only asks for a
+     * position in this log, or for nothing, is still right.
+     */
+    boolean isSealedFor(ReadLevel level) {
+        return generation.sealLevelOf(store.applyState()) == SealLevel.SEAL_LEVEL_ALL
+                && (ReadLevel.STRONG.equals(level)
+                        || level instanceof ReadLevel.Eventual eventual && eventual.maxStalenessMillis() > 0);
     }
 
     /**

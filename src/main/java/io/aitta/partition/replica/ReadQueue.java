@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.Exceptions;
+import io.aitta.kv.Seals;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
@@ -12,6 +13,7 @@ import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
@@ -214,6 +216,10 @@ final class ReadQueue {
      * @return whether the read was served, started or rejected, or waits at a lock
      */
     private boolean respond(Replica.Read read, ReadLevel level) {
+        if (local.reads().isSealedFor(level)) {
+            read.reject(ErrorReason.TABLE_PAUSED, Seals.message(SealLevel.SEAL_LEVEL_ALL));
+            return true;
+        }
         var locksBefore = local.reads().lockedKeys();
         if (local.reads().waitsForLock(read.query(), level)) {
             return waitAtLock(read, locksBefore);

@@ -320,7 +320,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 context.getSelf(),
                 replicaContext.store().replica(id),
                 replicaContext.replicas(),
-                replicaContext.metrics());
+                replicaContext.metrics(),
+                Generation.of(id, replicaContext.placements()));
         this.requests = new WaitingRequests(id, replicaContext, local, timers, () -> state);
         startLog();
         replicaContext.replicas().add(local);

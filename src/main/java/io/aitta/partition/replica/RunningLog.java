@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
+import io.aitta.kv.rows.ApplyStates;
 import io.aitta.partition.replica.ReplicaLog.CheckLocks;
 import io.aitta.partition.replica.ReplicaLog.Command;
 import io.aitta.partition.replica.ReplicaLog.ConnectionLost;
@@ -32,6 +33,7 @@ import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
@@ -39,6 +41,12 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * commands and checkpoints. Used only by that actor.
  */
 final class RunningLog {
+    /** The number of runs by which a replica may lag behind a load. */
+    private static final int MAX_LOAD_LAG = 8;
+
+    /** A replica that is connected but makes no progress slows a load down to one run in this time, but does not stop it. */
+    private static final long MAX_LOAD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final ActorContext<Command> context;
     private final PartitionId id;
     private final ReplicaContext replicaContext;
@@ -48,6 +56,9 @@ final class RunningLog {
     private final BinlogState state;
     private final RaftNode raft;
     private final RaftDriver driver;
+
+    /** When this replica has last proposed a batch. */
+    private long proposedNanos;
 
     RunningLog(LogContext log, BinlogState state, RaftNode raft, RaftDriver driver) {
         this.context = log.actor();
@@ -170,7 +181,10 @@ final class RunningLog {
                         : Optional.of(new Effect.Declined(Reason.WINDOW_FULL, "the log is not applied yet")))
                 .or(() -> proposer.prepareSessions()
                         ? Optional.empty()
-                        : Optional.of(new Effect.Declined(Reason.WINDOW_FULL, "the sessions are loading")));
+                        : Optional.of(new Effect.Declined(Reason.WINDOW_FULL, "the sessions are loading")))
+                .or(() -> isLoadAhead(status)
+                        ? Optional.of(new Effect.Declined(Reason.WINDOW_FULL, "a replica lags behind the load"))
+                        : Optional.empty());
         if (declined.isPresent()) {
             proposer.onDeclined();
             inFlight.decline(writes);
@@ -196,7 +210,17 @@ final class RunningLog {
         replicaContext.metrics().expired(proposal.expiredKeys());
         local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
         local.writeLimit().proposed(proposal.entry().length + History.ROW_OVERHEAD_BYTES, local.nowNanos());
+        proposedNanos = local.nowNanos();
         return driver.appendBatch(proposal.entry());
+    }
+
+    /** Whether a load must wait for its slowest working replica, which would otherwise end up needing a snapshot. */
+    private boolean isLoadAhead(Status status) {
+        return ApplyStates.isLoading(local.store().applyState())
+                && local.nowNanos() - proposedNanos < MAX_LOAD_WAIT_NANOS
+                && status.membership().all().stream()
+                        .anyMatch(peer -> raft.lagOf(peer).orElse(0) > MAX_LOAD_LAG
+                                && replicaContext.health().isConnected(peer, id));
     }
 
     private Optional<PartitionReport> report() {

@@ -24,11 +24,13 @@ import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.reads.SnapshotId;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.RunReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
@@ -331,6 +333,22 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public CompletionStage<SearchReply> search(PartitionId partition, Query.Search query, long deadlineNanos) {
         return bulkRead(partition, query, ReadLevel.STRONG, deadlineNanos).thenApply(SearchReply.class::cast);
+    }
+
+    @Override
+    public CompletionStage<RunReply> readRun(
+            PartitionId partition, RunRequest request, Optional<NodeId> node, long deadlineNanos) {
+        var query = new Query.Run(request);
+        if (node.isEmpty()) {
+            return bulkRead(partition, query, ReadLevel.STRONG, deadlineNanos).thenApply(RunReply.class::cast);
+        }
+        var read = new PendingRequest.BulkRead(partition, nowNanos(), deadlineNanos, query, ReadLevel.EVENTUAL);
+        if (isWorking(node.get(), partition)) {
+            sendRead(read, node);
+        } else {
+            read.fail(new Rejection(ErrorReason.NODE_NOT_UP, "node " + node.get() + " cannot be reached"));
+        }
+        return read.response.thenApply(RunReply.class::cast);
     }
 
     @Override

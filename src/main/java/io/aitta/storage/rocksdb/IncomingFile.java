@@ -4,13 +4,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.rocksdb.EnvOptions;
 import org.rocksdb.IngestExternalFileOptions;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.SstFileWriter;
 
 /**
- * An SST file of a snapshot that is being received. It is written with the store's own table options, under a temporary
+ * An SST file of a snapshot or a load that is being received. It is written with the store's own table options, under a temporary
  * name in the store's directory, and then moved into RocksDB. Its rows so bypass the memtable and, unless other files
  * overlap with it, all compactions on the way to the last level.
  *
@@ -22,14 +23,15 @@ final class IncomingFile implements AutoCloseable {
     /** The suffix must not be {@code .sst}, because that is how the store's own data files are recognized. */
     private static final String SUFFIX = ".tmp";
 
+    private static final AtomicLong LAST_NUMBER = new AtomicLong();
+
     private final Engine engine;
     private final Path path;
     private final SstFileWriter writer;
 
-    /** @param name must not have been used since the store was opened */
-    IncomingFile(Engine engine, String name) throws RocksDBException {
+    IncomingFile(Engine engine) throws RocksDBException {
         this.engine = engine;
-        this.path = engine.directory().resolve(PREFIX + name + SUFFIX);
+        this.path = engine.directory().resolve(PREFIX + LAST_NUMBER.incrementAndGet() + SUFFIX);
         // Without incremental syncs, the final fsync of the whole file would delay the fsyncs of the binlog.
         try (var files = new EnvOptions().setBytesPerSync(engine.options().bytesPerSync())) {
             writer = new SstFileWriter(files, engine.options());
@@ -78,7 +80,8 @@ final class IncomingFile implements AutoCloseable {
             engine.flush();
         }
         try (var options = new IngestExternalFileOptions()) {
-            // No open RocksDB snapshot reads the data id of a snapshot that is being received. So the rows can keep the
+            // No client reads these rows yet, and a transfer that sees later runs of a load only sends them early.
+            // So the rows can keep the
             // sequence number 0, which saves the compaction that would otherwise reset their sequence numbers.
             options.setMoveFiles(true).setSnapshotConsistency(false).setWriteGlobalSeqno(false);
             engine.db().ingestExternalFile(List.of(path.toString()), options);

@@ -5,6 +5,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.types.Value;
@@ -27,6 +28,14 @@ public interface ReplicaStore {
      * Cheap.
      */
     ApplyStateRecord applyState();
+
+    /**
+     * Returns an apply state that the next {@link Store#flush} makes durable. It includes all entries that were applied before
+     * the call. Without this call, flushes and views may lack the newest runs of an incomplete load.
+     */
+    default ApplyStateRecord prepareFlush() {
+        return applyState();
+    }
 
     /**
      * A live view of the rows, for the primary's evaluation. Only for the thread that applies, and only until a
@@ -248,6 +257,17 @@ public interface ReplicaStore {
          * @return false if all rows have been read
          */
         boolean readInto(ContentDigest digest, int maxBytes);
+
+        /**
+         * Reads the rows that a load copies, in key order: keys, their elements, and the expiry index.
+         *
+         * @param from a row key in one of the replica's buckets
+         * @param maxBytes the approximate size of the rows
+         * @return the row key at which to continue, which may belong to the next partition; empty after the table's last bucket
+         */
+        default byte[] copyRows(byte[] from, int maxBytes, RowSink sink) {
+            throw new UnsupportedOperationException("this store has no rows to copy");
+        }
 
         @Override
         void close();

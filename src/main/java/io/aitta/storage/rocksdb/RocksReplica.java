@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.common.collect.Iterables;
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
@@ -54,6 +55,7 @@ final class RocksReplica implements ReplicaStore {
     private final Engine engine;
     private final RowCache cache;
     private final CachedRows cached;
+    private final LoadedRows loaded;
     private final Consumer<RuntimeException> onBug;
     private final StampedLock rows = new StampedLock();
     private final AtomicReference<@Nullable StagedSnapshot> staging = new AtomicReference<>();
@@ -70,6 +72,7 @@ final class RocksReplica implements ReplicaStore {
         this.cache = cache;
         onBug = bug -> ReadBugs.log(partition, bug);
         cached = cache.add(partition, applyState);
+        loaded = new LoadedRows(engine, cached);
     }
 
     PartitionId partition() {
@@ -78,6 +81,14 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public ApplyStateRecord applyState() {
+        return loaded.applyState();
+    }
+
+    @Override
+    public ApplyStateRecord prepareFlush() {
+        if (loaded.hasPendingRows()) {
+            withApplyLock("ingest the rows of a load", loaded::ingest);
+        }
         return cached.applyState();
     }
 
@@ -140,9 +151,14 @@ final class RocksReplica implements ReplicaStore {
         }
         var written = entry.completeRows(applyState());
         withApplyLock("apply an entry", () -> {
-            cached.write(
-                    written,
-                    ApplyStates.advance(nextApplyState(index, term), effects).build());
+            var next = ApplyStates.advance(nextApplyState(index, term), effects).build();
+            if (!effects.getRun().isEmpty()) {
+                Invariant.check(written.size() == 0, "entry %d has both a run and other rows", index);
+                loaded.apply(effects.getRun(), next, store.stagingSizes);
+                expiry = new ExpiryIndex();
+                return;
+            }
+            write(written, next);
             expiry.written(written);
         });
     }
@@ -217,7 +233,14 @@ final class RocksReplica implements ReplicaStore {
     }
 
     private void writeApplyState(ApplyStateRecord next) throws RocksDBException {
-        cached.write(new RowBatch(), next);
+        write(new RowBatch(), next);
+    }
+
+    private void write(RowBatch written, ApplyStateRecord next) throws RocksDBException {
+        if (loaded.hasPendingRows()) {
+            loaded.ingest();
+        }
+        cached.write(written, next);
     }
 
     private ApplyStateRecord.Builder nextApplyState(long index, long term) {
@@ -318,6 +341,7 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public View transferView() {
+        prepareFlush();
         return withReadLock("begin a view", () -> {
             cached.writeBack();
             return store.viewOf(RowSnapshot.renewable(engine, partition));
@@ -369,6 +393,7 @@ final class RocksReplica implements ReplicaStore {
     /** Called when the store is closed. */
     void closeStagedFile() {
         Optional.ofNullable(staging.get()).ifPresent(StagedSnapshot::closeFile);
+        loaded.discard();
     }
 
     /**
@@ -412,6 +437,8 @@ final class RocksReplica implements ReplicaStore {
         long stamp = rows.writeLock();
         try {
             requireNotDropped();
+            // A generation that is being loaded does not split, so the action replaces or removes all rows.
+            loaded.discard();
             return cached.writeThrough(action);
         } finally {
             rows.unlockWrite(stamp);

@@ -55,7 +55,7 @@ public final class RocksStore implements Store {
     private final Set<RowKeys.Range> replacedRows = ConcurrentHashMap.newKeySet();
 
     /** The memtable and file sizes for incoming snapshots. Tests make them smaller. */
-    volatile StagedSnapshot.Sizes stagingSizes = StagedSnapshot.Sizes.DEFAULT;
+    volatile IncomingRows.Sizes stagingSizes = IncomingRows.Sizes.DEFAULT;
 
     private volatile long extraReserveBytes;
 

@@ -10,6 +10,7 @@ import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.OrderedIndex;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.types.PackedRows;
@@ -224,6 +225,27 @@ final class RocksView implements ReplicaStore.View {
             var read = Rows.toChunk(chunk, !snapshot.isAtRow());
             lastRowRead = read.lastRow();
             return read;
+        });
+    }
+
+    @Override
+    public byte[] copyRows(byte[] from, int maxBytes, RowSink sink) {
+        int endBucket = SlotRanges.of(applyState()).lastBucket() + 1;
+        return guard.call("read rows", () -> {
+            long bytes = 0;
+            for (int bucket = RowLayout.bucketOf(from); bucket < endBucket; bucket++) {
+                byte[] start = RowLayout.start(bucket, RowLayout.FIELD);
+                snapshot.seek(Arrays.compareUnsigned(from, start) > 0 ? from : start, bucket, RowLayout.EXPIRY);
+                for (; snapshot.isAtRow(); snapshot.next()) {
+                    if (bytes >= maxBytes) {
+                        return snapshot.rowKey();
+                    }
+                    byte[] row = snapshot.value();
+                    bytes += snapshot.rowKey().length + row.length;
+                    sink.put(snapshot.rowKey(), row);
+                }
+            }
+            return endBucket < KeyHash.BUCKETS ? RowLayout.start(endBucket, RowLayout.FIELD) : new byte[0];
         });
     }
 

@@ -6,7 +6,6 @@ import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -14,30 +13,9 @@ import org.rocksdb.WriteBatch;
  * A snapshot that is being received, under a data id of its own. It becomes valid when one write batch makes the
  * replica's apply state name that id. Until then its rows are garbage, which the store removes after a crash.
  *
- * <p>The first rows are written to the memtable, so that a small snapshot creates no file of its own. The others are
- * written to {@link IncomingFile}s, each of which is ingested as soon as it is full.
- *
  * <p>One thread writes; any thread may discard it meanwhile.
  */
 final class StagedSnapshot implements ReplicaStore.Staging {
-    /**
-     * @param memtableBytes chunks are written to the memtable as long as their total size is at most this, and to files
-     *     afterwards
-     * @param firstFileBytes the size at which the first file is ingested
-     */
-    record Sizes(long memtableBytes, long firstFileBytes) {
-        static final Sizes DEFAULT = new Sizes(4 << 20, 32 << 20);
-
-        /**
-         * The size at which the current file is ingested. It grows with the received bytes, up to eight times
-         * {@code firstFileBytes}. So a small store gets files that it can compact within its disk reserve, and 1 TB has
-         * about 4,000 files. Each ingestion pauses the store's writes for one fsync.
-         */
-        long fileBytes(long receivedBytes) {
-            return Math.min(8 * firstFileBytes, firstFileBytes + receivedBytes / 256);
-        }
-    }
-
     private enum State {
         RECEIVING,
         COMPLETE,
@@ -50,7 +28,6 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     private final Engine engine;
     private final RocksReplica replica;
     private final int dataId;
-    private final Sizes sizes;
 
     // This object's monitor is taken only inside the CloseGuard.
     @GuardedBy("this")
@@ -63,16 +40,13 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     private long bytes;
 
     @GuardedBy("this")
-    private int files;
-    /** The file that is being written; null before the first file, and between an ingestion and the next row. */
-    @GuardedBy("this")
-    private @Nullable IncomingFile file;
+    private final IncomingRows incoming;
 
-    StagedSnapshot(Engine engine, RocksReplica replica, int dataId, Sizes sizes) {
+    StagedSnapshot(Engine engine, RocksReplica replica, int dataId, IncomingRows.Sizes sizes) {
         this.engine = engine;
         this.replica = replica;
         this.dataId = dataId;
-        this.sizes = sizes;
+        this.incoming = new IncomingRows(engine, dataId, sizes);
     }
 
     @Override
@@ -87,14 +61,13 @@ final class StagedSnapshot implements ReplicaStore.Staging {
         // This state remains if a write below throws.
         state = State.FAILED;
         bytes += chunkBytes;
-        if (bytes <= sizes.memtableBytes()) {
-            writeToMemtable(rows);
-        } else if (!rows.isEmpty()) {
-            writeToFile(rows);
-        }
-        if (file != null && (isLast || file.bytes() >= sizes.fileBytes(bytes))) {
-            file.ingest();
-            closeFile();
+        incoming.write(bytes, writer -> {
+            for (SnapshotRow row : rows) {
+                writer.put(row.getKey().toByteArray(), row.getRow().toByteArray());
+            }
+        });
+        if (isLast) {
+            incoming.ingest();
         }
         state = isLast ? State.COMPLETE : State.RECEIVING;
     }
@@ -114,36 +87,9 @@ final class StagedSnapshot implements ReplicaStore.Staging {
         return ByteString.copyFrom(previous.toByteArray());
     }
 
-    private void writeToMemtable(List<SnapshotRow> rows) throws RocksDBException {
-        try (var batch = new WriteBatch()) {
-            for (SnapshotRow row : rows) {
-                batch.put(keyOf(row), row.getRow().toByteArray());
-            }
-            engine.write(batch);
-        }
-    }
-
-    @GuardedBy("this")
-    private void writeToFile(List<SnapshotRow> rows) throws RocksDBException {
-        if (file == null) {
-            file = new IncomingFile(engine, dataId + "-" + ++files);
-        }
-        for (SnapshotRow row : rows) {
-            file.put(keyOf(row), row.getRow().toByteArray());
-        }
-    }
-
-    private byte[] keyOf(SnapshotRow row) {
-        return RowKeys.row(dataId, row.getKey().toByteArray());
-    }
-
     /** Closes and deletes the file that is being written, if any. Also called when the store is closed. */
     synchronized void closeFile() {
-        var open = file;
-        file = null;
-        if (open != null) {
-            open.close();
-        }
+        incoming.close();
     }
 
     @Override
@@ -179,7 +125,7 @@ final class StagedSnapshot implements ReplicaStore.Staging {
     @GuardedBy("this")
     private void removeRows() throws RocksDBException {
         var rows = RowKeys.rowsOf(dataId, SlotRange.ALL);
-        if (files > 0) {
+        if (incoming.needsFiles(bytes)) {
             engine.reclaim(rows);
         } else if (bytes > 0) {
             try (var batch = new WriteBatch()) {

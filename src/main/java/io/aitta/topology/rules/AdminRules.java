@@ -38,6 +38,7 @@ public final class AdminRules {
         PrimaryRules.addTo(this);
         RegionRules.addTo(this);
         BackupRules.addTo(this);
+        LoadRules.addTo(this);
     }
 
     <R extends Message> void add(Class<R> type, Rule<R> rule) {

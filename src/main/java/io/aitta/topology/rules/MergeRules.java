@@ -13,7 +13,10 @@ import io.aitta.topology.TopologyCommand.ByAdmin;
 import java.util.List;
 
 /**
- * The states of a table during a merge: in service, paused, replaced, and in service again.
+ * Serves the {@code aitta table merge} of release 0.4.0 until an upgrade is finalized, and lets it complete a merge that it has
+ * begun. {@link LoadRules} replaces this class, which goes with cluster version 4.
+ *
+ * <p>The states of a table during such a merge: in service, paused, replaced, and in service again.
  *
  * <p>Invariant: keys are deleted only by the command that has paused the table, and only if that pause has lasted since.
  * Invariant: a replaced table returns to service only when the command that restores it says so. Both follow from the
@@ -59,6 +62,10 @@ final class MergeRules {
 
     private static TopologyBuilder pause(Topology topology, TableInfo table, MergeStep step) {
         TableMerge merge = table.message().getMerge();
+        Validation.rejectIf(
+                !table.message().hasMerge() && Feature.LOADS.isEnabledAt(topology.clusterVersion()),
+                ErrorReason.BAD_OPTION,
+                "this cluster merges tables without a backup; use the 'aitta' command of release 0.5.0 or newer");
         if (merge.getId() == step.getNextId()
                 || table.partitions() == 1 && !table.message().hasMerge()) {
             return topology.toBuilder();

@@ -10,6 +10,7 @@ import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
+import io.aitta.topology.LoadInfo;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
@@ -175,6 +176,12 @@ final class NodeRules {
                 topology.nodes().size() == 1,
                 ErrorReason.NOT_ENOUGH_NODES,
                 "node " + id + " is the last one of the cluster and cannot be removed");
+        for (LoadInfo load : topology.loads()) {
+            Validation.rejectIf(
+                    load.isOn(id) && !remove.getForce(),
+                    ErrorReason.NODE_NOT_EMPTY,
+                    "node " + id + " holds replicas of a load: " + load.advice());
+        }
         int held = topology.partitionsOn(id).size();
         if (held == 0) {
             return withBalance(topology, topology.toBuilder().remove(id).describe("node %s was removed", id), true);

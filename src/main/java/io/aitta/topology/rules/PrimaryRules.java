@@ -42,7 +42,7 @@ final class PrimaryRules {
     static TopologyBuilder report(Topology topology, TopologyCommand.ReportPrimaries report) {
         var newPrimaries = new TreeMap<PartitionId, Primary>();
         for (PrimaryReport reported : report.reports()) {
-            PartitionInfo partition = topology.partition(reported.partition()).orElse(null);
+            PartitionInfo partition = topology.group(reported.partition()).orElse(null);
             if (partition == null || !partition.isHeldBy(reported.primary().node())) {
                 continue;
             }

@@ -55,6 +55,34 @@ final class TableRules {
     // ---- creating, altering, dropping ---------------------------------------------------------------------------
 
     private static TopologyBuilder create(Topology topology, CreateTableRequest create, ByAdmin now) {
+        TableInfo table = define(topology, create, now);
+        String name = table.name();
+        int partitions = table.partitions();
+        LoadRules.requireNone(topology, name);
+        Validation.rejectIf(
+                topology.table(name).isPresent(),
+                ErrorReason.TABLE_EXISTS,
+                "table '" + name + "' exists already; drop it first or choose another name");
+
+        List<Placement.Candidate> usable = candidates(topology, now.up());
+        int wanted = table.replicas();
+        // Without a requested number, the table gets as many replicas as possible now, and the others when there are
+        // nodes for them.
+        int placed = create.hasReplicas() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
+        checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
+        checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
+
+        var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
+
+        CoordinatorRules.addIfDue(next, table, () -> CoordinatorRules.place(next.preview(), table, now.up()));
+        // The initial placement ignores the primary zones, so a table that has them must be balanced.
+        boolean isDue =
+                isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
+        return isDue ? setBalanceDue(next, List.of(table), true) : next;
+    }
+
+    /** Checks the fields of a request, and returns the table that it describes. */
+    static TableInfo define(Topology topology, CreateTableRequest create, ByAdmin now) {
         String name = create.getName();
         int partitions = create.hasPartitions() ? create.getPartitions() : 1;
         Validation.checkOrdinaryTableName(name);
@@ -74,30 +102,11 @@ final class TableRules {
                 "options.ordered_index",
                 "it needs a table of one partition that splits only on command, because a split drops the index");
         checkOptions(topology, create.getOptions());
-        Validation.rejectIf(
-                topology.table(name).isPresent(),
-                ErrorReason.TABLE_EXISTS,
-                "table '" + name + "' exists already; drop it first or choose another name");
-
-        List<Placement.Candidate> usable = candidates(topology, now.up());
-        int wanted = create.hasReplicas() ? create.getReplicas() : now.defaultReplicas();
-        // Without a requested number, the table gets as many replicas as possible now, and the others when there are
-        // nodes for them.
-        int placed = create.hasReplicas() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
-        var table = new TableInfo(name, topology.epoch().next(), partitions, wanted)
+        int replicas = create.hasReplicas() ? create.getReplicas() : now.defaultReplicas();
+        var table = new TableInfo(name, topology.epoch().next(), partitions, replicas)
                 .withOptions(create.getOptions())
                 .withSharded(!create.getSinglePartition());
-        table = topology.table(TopologyState.META_TABLE).map(table::placedLike).orElse(table);
-        checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
-        checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
-
-        var next = add(topology.toBuilder(), table, place(table, partitions, usable, placed));
-        TableInfo created = table;
-        CoordinatorRules.addIfDue(next, created, () -> CoordinatorRules.place(next.preview(), created, now.up()));
-        // The initial placement ignores the primary zones, so a table that has them must be balanced.
-        boolean isDue =
-                isAnyCarrierDown(topology, now.up()) || !table.primaryZones().isEmpty();
-        return isDue ? setBalanceDue(next, List.of(table), true) : next;
+        return topology.table(TopologyState.META_TABLE).map(table::placedLike).orElse(table);
     }
 
     /**
@@ -214,7 +223,10 @@ final class TableRules {
     private static TopologyBuilder drop(Topology topology, DropTableRequest drop) {
         Validation.checkOrdinaryTableName(drop.getName());
         Validation.table(topology, drop.getName());
-        return topology.toBuilder().drop(drop.getName()).describe("table '%s' was dropped", drop.getName());
+        return topology.toBuilder()
+                .drop(drop.getName())
+                .describe("table '%s' was dropped", drop.getName())
+                .cancelLoads(load -> load.isMerge() && load.name().equals(drop.getName()), "it was a merge");
     }
 
     // ---- numbers of replicas ------------------------------------------------------------------------------------

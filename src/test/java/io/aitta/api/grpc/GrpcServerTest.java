@@ -61,6 +61,7 @@ class GrpcServerTest {
                 new ScriptRegistry(new FakePartitions()),
                 new Routing(new FakeTopology()),
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
+                OpenServer::noLoads,
                 OpenServer::httpService,
                 () -> true,
                 TestCalls.METRICS);

@@ -33,9 +33,9 @@ public final class Planted {
         }
     }
 
-    /** Lets snapshots of a few rows take the path of large ones. See {@link StagedSnapshot.Sizes}. */
+    /** Lets snapshots of a few rows take the path of large ones. See {@link IncomingRows.Sizes}. */
     public static void ingestSooner(Store store, long memtableBytes, long fileBytes) {
-        ((RocksStore) store).stagingSizes = new StagedSnapshot.Sizes(memtableBytes, fileBytes);
+        ((RocksStore) store).stagingSizes = new IncomingRows.Sizes(memtableBytes, fileBytes);
     }
 
     /** Flushes RocksDB, but leaves the dirty rows in the row cache. */

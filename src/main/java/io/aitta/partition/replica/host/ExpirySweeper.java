@@ -119,6 +119,13 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         if (searching.contains(replica)) {
             return;
         }
+        if (!replica.acceptsWrites()) {
+            // The switch or the cancellation that ends this state changes no replica, so the next check must not be
+            // skipped.
+            earliestExpiryMillis = 0;
+            replica.gauges().setExpiryLagMillis(0);
+            return;
+        }
         var coldReads = replicas.resources().coldReads();
         try {
             queueIfDue(replica, coldReads.withoutWaiting(() -> nextExpiryMillis(replica)), dueMillis);

@@ -3,6 +3,9 @@ package io.aitta.partition.replica.reads;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowCounter;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowRun;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
@@ -20,10 +23,13 @@ import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.RunReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.RunRequest;
+import io.aitta.proto.record.v1.RunResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
@@ -167,7 +173,9 @@ public final class BulkReads implements BulkReader {
             Supplier<Optional<BulkReply>> read = () -> viewFor(replica, query, level, acquired.snapshot())
                     .map(view -> query instanceof ScanQuery scan
                             ? scan(replica, scan, view, acquired.snapshot())
-                            : count(replica, (Query.Count) query, view));
+                            : query instanceof Query.Run run
+                                    ? run(replica, run.request(), view)
+                                    : count(replica, (Query.Count) query, view));
             execute(executorForRows(), replica, read, reply -> {
                 // Release the snapshot before responding, because the request for the next page may come immediately.
                 giveBack(acquired.snapshot(), query, reply.orElse(null));
@@ -248,7 +256,7 @@ public final class BulkReads implements BulkReader {
         boolean readsAll = query instanceof ScanQuery scan
                 && scan.selection().span().equals(KeySpan.ALL)
                 && !scan.selection().ordered();
-        return readsAll ? store.view() : store.cachingView();
+        return readsAll || query instanceof Query.Run ? store.view() : store.cachingView();
     }
 
     private static Rejection misrouted(LocalReplica replica, Selection selection) {
@@ -271,6 +279,32 @@ public final class BulkReads implements BulkReader {
                 ? new CountReply.Counted(
                         view.estimate(query.selection(), replica.nowMillis()), applied.getAppliedIndex())
                 : misrouted(replica, query.selection());
+    }
+
+    private static BulkReply run(LocalReplica replica, RunRequest request, ReplicaStore.View view) {
+        var response = RunResponse.newBuilder().setNode(replica.node().value());
+        if (request.getMaxBytes() == 0) {
+            // The view may lack the newest runs.
+            return new RunReply.Read(
+                    response.setLoad(replica.store().applyState().getLoad()).build());
+        }
+        byte[] from = request.getFrom().toByteArray();
+        var applied = view.applyState();
+        if (!SlotRanges.of(applied).contains(RowLayout.bucketOf(from) * KeyHash.SLOTS_PER_BUCKET)) {
+            return new Rejection(ErrorReason.WRONG_PARTITION, replica.id() + " has been split");
+        }
+        var totals = new RowCounter();
+        var run = new RowRun.Builder();
+        byte[] next = view.copyRows(from, request.getMaxBytes(), request.getOnlyTotals() ? totals : run);
+        if (request.getOnlyTotals()) {
+            response.setTotals(totals.totals());
+        } else {
+            response.setRun(run.build());
+        }
+        return new RunReply.Read(response.setNext(ByteString.copyFrom(next))
+                .setLoad(applied.getLoad())
+                .setSeal(applied.getSeal())
+                .build());
     }
 
     // ---- changes ------------------------------------------------------------------------------------------------

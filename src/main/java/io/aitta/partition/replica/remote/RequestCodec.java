@@ -100,6 +100,8 @@ public final class RequestCodec {
                     .addAllArguments(search.arguments())
                     .setResp3(search.isResp3())
                     .setMaxReplyBytes(search.maxReplyBytes()));
+        } else if (query instanceof Query.Run run) {
+            return read.setRun(run.request());
         } else if (query instanceof Query.Count count) {
             return read.setCount(encode(count.selection()));
         } else if (query instanceof Query.Changes changes) {
@@ -126,6 +128,7 @@ public final class RequestCodec {
                         read.getSearch().getArgumentsList(),
                         read.getSearch().getResp3(),
                         read.getSearch().getMaxReplyBytes());
+            case RUN -> new Query.Run(read.getRun());
             case RELEASE -> new Query.Release(read.getRelease());
             case QUERY_NOT_SET -> throw new IllegalArgumentException("a request of an unknown kind");
         };

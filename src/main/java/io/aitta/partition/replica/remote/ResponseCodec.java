@@ -11,6 +11,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.RunReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
@@ -136,6 +137,8 @@ final class ResponseCodec {
                     .setSlots(SlotRanges.encode(kept.slots()));
         } else if (reply instanceof SearchReply.Answered answered) {
             return result.setSearch(answered.reply());
+        } else if (reply instanceof RunReply.Read read) {
+            return result.setRun(read.response());
         } else if (reply instanceof CountReply.Counted counted) {
             var estimate = counted.estimate();
             return result.setIndex(counted.index())
@@ -173,6 +176,7 @@ final class ResponseCodec {
                         result.getFence(),
                         result.getLocked());
             case SEARCH -> new SearchReply.Answered(result.getSearch());
+            case RUN -> new RunReply.Read(result.getRun());
             case KEPT_AFTER -> new ChangesReply.Kept(result.getKeptAfter(), index, slots);
             case ESTIMATE ->
                 new CountReply.Counted(

@@ -16,6 +16,8 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.RunRequest;
+import io.aitta.proto.record.v1.RunResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.TurnNumber;
@@ -186,7 +188,7 @@ public interface PartitionAccess {
 
     /** The response to a request of any kind that has had no effect, with the reason. */
     record Rejection(ErrorReason reason, String message)
-            implements WriteReply, GetReply, SpanningReply, ScanReply, ChangesReply, CountReply, SearchReply {
+            implements WriteReply, GetReply, SpanningReply, ScanReply, ChangesReply, CountReply, SearchReply, RunReply {
         /**
          * The rejection when too few nodes can be reached.
          *
@@ -554,5 +556,19 @@ public interface PartitionAccess {
     /** Runs a command on a search index of the primary, which then includes every acknowledged write. */
     default CompletionStage<SearchReply> search(PartitionId partition, Query.Search query, long deadlineNanos) {
         return CompletableFuture.completedFuture(new Rejection(ErrorReason.INTERNAL, "searches are not available"));
+    }
+
+    sealed interface RunReply extends BulkReply {
+        record Read(RunResponse response) implements RunReply {}
+    }
+
+    /**
+     * Reads stored rows, or their totals, for a load.
+     *
+     * @param node the node whose replica should serve the read, from whatever it has applied. Empty for a strong read
+     */
+    default CompletionStage<RunReply> readRun(
+            PartitionId partition, RunRequest request, Optional<NodeId> node, long deadlineNanos) {
+        return CompletableFuture.completedFuture(new Rejection(ErrorReason.INTERNAL, "loads are not available"));
     }
 }

@@ -110,4 +110,14 @@ public interface Placements {
 
     /** Whether the partition was removed, so that its remaining data can be removed too. */
     boolean isGone(PartitionId partition);
+
+    /** Whether the partition belongs to a generation that is being loaded, and that clients cannot see yet. */
+    default boolean isHidden(PartitionId partition) {
+        return false;
+    }
+
+    /** See {@link io.aitta.topology.Topology#isSealWithdrawn}. */
+    default boolean isSealWithdrawn(PartitionId partition, long sealEpoch) {
+        return false;
+    }
 }

@@ -5,11 +5,13 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.RunRequest;
 import java.util.ArrayList;
 import java.util.List;
 
 /** What a {@code Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
-public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release, Query.Search {
+public sealed interface Query
+        permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release, Query.Search, Query.Run {
     /**
      * The {@code SnapshotId} of the open scan that this query continues. Only the node with that snapshot can serve the
      * query. Empty if the query has no snapshot; the read level then decides which replicas may serve it.
@@ -22,6 +24,9 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
     record Keys(List<GetOperation> gets) implements Query {}
 
     record Count(Selection selection) implements Query {}
+
+    /** Stored rows, for a load. Since cluster version 5. */
+    record Run(RunRequest request) implements Query {}
 
     /**
      * The changes that entries after a log index made in a span.

@@ -106,10 +106,12 @@ public class BinlogRetention {
         var readers = new ArrayList<Reader>();
         replica.laggingPeers()
                 .forEach((node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
+        long lastRunIndex = replica.store().applyState().getLastRunIndex();
         long backupMillis = replicas.cluster().lastBackupMillis();
         if (backupMillis > 0 && !replica.id().equals(PartitionId.META)) {
             history.indexBeforeTime(backupMillis)
-                    .ifPresent(index -> readers.add(new Reader("the next incremental backup", index)));
+                    .ifPresent(index ->
+                            readers.add(new Reader("the next incremental backup", Math.max(index, lastRunIndex))));
         }
         var indexer = replica.indexer();
         if (indexer != null) {
@@ -118,7 +120,7 @@ public class BinlogRetention {
         readers.removeIf(reader -> reader.neededAfter() < history.keptAfter());
         long neededAfter = readers.stream().mapToLong(Reader::neededAfter).min().orElse(Long.MAX_VALUE);
         long removableTo = Math.min(flushed.index().value(), catchUps.pinnedAfter(replica.id()));
-        var log = new RetentionPlan.Log(history.chunks(), removableTo, neededAfter);
+        var log = new RetentionPlan.Log(history.chunks(), removableTo, neededAfter, lastRunIndex);
         return new Binlog(replica, flushed, readers, log);
     }
 

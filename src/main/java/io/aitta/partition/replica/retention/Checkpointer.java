@@ -4,15 +4,18 @@ import com.google.common.collect.Maps;
 import io.aitta.common.HeapShare;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.Store;
+import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -99,8 +102,8 @@ public final class Checkpointer {
         var applied = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
         for (var replica : replicas.all()) {
             // These entries were applied before the flush starts, so they are on disk when the flush completes.
-            var applyState = replica.store().applyState();
-            if (replica.status().isPresent()) {
+            var applyState = prepareFlush(replica);
+            if (applyState != null && replica.status().isPresent()) {
                 applied.put(
                         replica,
                         new Input.StoreFlushed(
@@ -116,6 +119,18 @@ public final class Checkpointer {
             // Trim the binlogs even if the flush has failed, because the next flush may need the disk space of old
             // entries. Trim them also if nothing was flushed, because the entries of idle replicas grow old too.
             retention.plan(Maps.filterKeys(flushed, applied::containsKey)).forEach(LocalReplica::decide);
+        }
+    }
+
+    /** Null if the replica has been dropped, or its disk has failed. The other binlogs must still be trimmed. */
+    private @Nullable ApplyStateRecord prepareFlush(LocalReplica replica) {
+        try {
+            return replica.store().prepareFlush();
+        } catch (StoreException failure) {
+            if (replicas.get(replica.id()) == replica) {
+                LOG.warn("The checkpoint leaves out {}: {}", replica.id(), failure.getMessage());
+            }
+            return null;
         }
     }
 }

@@ -20,6 +20,8 @@ final class RetentionPlan {
 
     /** Why a chunk is still needed. Chunks are removed in the order of these constants. */
     private enum Need {
+        /** A replica that lags needs these runs of a load. They must not displace the history of other tables. */
+        LOAD,
         NONE,
         KNOWN_READER,
         RECENT
@@ -30,6 +32,7 @@ final class RetentionPlan {
         private final List<HistoryChunk> chunks;
         private final long removableTo;
         private final long neededAfter;
+        private final long lastRunIndex;
         private int removed;
         /** The size in the journal of the retained chunks. */
         private long bytes;
@@ -38,8 +41,10 @@ final class RetentionPlan {
          * @param removableTo later entries are never removed, because the store has not flushed them, or they are pinned
          * @param neededAfter a known reader needs the entries after this index; {@link Long#MAX_VALUE} if there is no
          *     reader
+         * @param lastRunIndex the entries up to this index are those of a load; 0 if there are none
          */
-        Log(List<HistoryChunk> chunks, long removableTo, long neededAfter) {
+        Log(List<HistoryChunk> chunks, long removableTo, long neededAfter, long lastRunIndex) {
+            this.lastRunIndex = lastRunIndex;
             this.chunks = chunks;
             this.removableTo = removableTo;
             this.neededAfter = neededAfter;
@@ -75,6 +80,9 @@ final class RetentionPlan {
         }
 
         private Need needOfOldest(long nowMillis) {
+            if (oldest().getLastIndex() <= lastRunIndex) {
+                return Need.LOAD;
+            }
             if (ageOfOldest(nowMillis) < RECENT_AGE.toMillis()) {
                 return Need.RECENT;
             }
@@ -93,7 +101,7 @@ final class RetentionPlan {
     private RetentionPlan() {}
 
     /**
-     * Removes the chunks that are older than {@code keepAge}, and then further chunks until the rest fits into the
+     * Removes the chunks that are older than {@code keepAge}, the runs of loads that all replicas have, and then further chunks until the rest fits into the
      * budget. A chunk is never removed before the store has flushed its entries, or while it is pinned.
      */
     static void trim(List<Log> logs, long budgetBytes, Duration keepAge, long nowMillis) {
@@ -104,6 +112,7 @@ final class RetentionPlan {
         for (var log : logs) {
             while (log.mayRemoveOldest()
                     && (log.ageOfOldest(nowMillis) > keepAge.toMillis()
+                            || log.oldest().getLastIndex() <= Math.min(log.lastRunIndex, log.neededAfter)
                             || log.chunks.size() - log.removed > History.MAX_CHUNKS)) {
                 log.removeOldest();
             }

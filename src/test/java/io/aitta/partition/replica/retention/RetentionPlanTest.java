@@ -23,7 +23,7 @@ class RetentionPlanTest {
 
     /** A binlog with one entry of almost 1 MiB for each of these hours. The store has them all. */
     private static RetentionPlan.Log log(long neededAfter, int... hours) {
-        return new RetentionPlan.Log(chunks(hours), hours.length, neededAfter);
+        return new RetentionPlan.Log(chunks(hours), hours.length, neededAfter, 0);
     }
 
     private static List<HistoryChunk> chunks(int... hours) {
@@ -75,7 +75,7 @@ class RetentionPlanTest {
 
     @Test
     void entriesThatTheStoreLacksAreNeverRemoved() {
-        assertThat(keptAfter(0, new RetentionPlan.Log(chunks(1, 2, 3), 1, NOBODY)))
+        assertThat(keptAfter(0, new RetentionPlan.Log(chunks(1, 2, 3), 1, NOBODY, 0)))
                 .containsExactly(1L);
     }
 

@@ -1,0 +1,156 @@
+package io.aitta.api.admin;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.api.TableNames;
+import io.aitta.common.Exceptions;
+import io.aitta.common.NumberedDatabases;
+import io.aitta.config.LimitSettings;
+import io.aitta.orchestrator.TopologyView;
+import io.aitta.partition.load.LoadFailure;
+import io.aitta.partition.load.TableLoads;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.AppendRunRequest;
+import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.DescribeLoadRequest;
+import io.aitta.proto.v1.DescribeLoadResponse;
+import io.aitta.proto.v1.DigestRowsRequest;
+import io.aitta.proto.v1.DigestRowsResponse;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.FinishLoadRequest;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.LoadProgress;
+import io.aitta.proto.v1.LoadRequest;
+import io.aitta.proto.v1.Loads;
+import io.aitta.proto.v1.TableLoad;
+import io.aitta.topology.LoadInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/** The gRPC service for loads: see {@link TableLoads}. Each call has its own instance. Methods throw {@link ApiException}. */
+record LoadService(
+        AdminCommandSender commands,
+        TopologyView view,
+        LiveStateCollector live,
+        PartitionAccess partitions,
+        LimitSettings limits,
+        Call call)
+        implements Loads {
+
+    @Override
+    public CompletionStage<TableLoad> beginLoad(BeginLoadRequest request) {
+        var command = LoadCommand.newBuilder().setTable(request.getTable()).setBegin(request);
+        commands.check(command.build());
+        TableService.checkValueLimit(request.getDefinition().getOptions(), limits);
+        return live.diskCapacity(call.deadlineNanos())
+                .thenCompose(disks -> {
+                    disks.availableBytes().forEach((node, bytes) -> command.putAvailableBytes(node.value(), bytes));
+                    if (request.getMode() == LoadMode.LOAD_MODE_MERGE) {
+                        command.getBeginBuilder()
+                                .setEstimatedBytes(view.current().partitionsOf(request.getTable()).stream()
+                                        .mapToLong(partition -> disks.bytesOf(partition.id()))
+                                        .sum());
+                    }
+                    return commands.send(command.build(), call);
+                })
+                .thenApply(done -> {
+                    Topology now = view.current();
+                    if (now.epoch().value() < done.epoch()) {
+                        throw ApiException.outcomeUnknown("this node does not know the load yet", call.isExpired());
+                    }
+                    return now.load(request.getTable())
+                            .filter(load -> load.generation() <= done.epoch())
+                            .map(LoadService::messageOf)
+                            .orElseThrow(() -> ApiException.of(
+                                    ErrorReason.LOAD_CONFLICT,
+                                    "another command has ended the load of table '" + request.getTable() + "'"));
+                });
+    }
+
+    private static TableLoad messageOf(LoadInfo load) {
+        return load.message().toBuilder()
+                .addAllPartitions(
+                        load.partitions().stream().map(PartitionInfo::message).toList())
+                .setVersion(load.version())
+                .build();
+    }
+
+    @Override
+    public CompletionStage<DescribeLoadResponse> describeLoad(DescribeLoadRequest request) {
+        Topology now = view.current();
+        if (now.epoch().value() == 0) {
+            throw TableNames.notKnownYet();
+        }
+        commands.check(LoadCommand.newBuilder().setTable(request.getTable()).build());
+        var response = DescribeLoadResponse.newBuilder();
+        now.table(request.getTable()).map(TableInfo::message).ifPresent(response::setTable);
+        now.load(request.getTable()).map(LoadService::messageOf).ifPresent(response::setLoad);
+        return completedFuture(response.build());
+    }
+
+    @Override
+    public CompletionStage<LoadProgress> appendRun(AppendRunRequest request) {
+        return serve(loads -> loads.append(request, call.deadlineNanos()));
+    }
+
+    @Override
+    public CompletionStage<LoadProgress> copyRuns(LoadRequest request) {
+        return serve(loads -> loads.copy(request, call.deadlineNanos()));
+    }
+
+    @Override
+    public CompletionStage<DigestRowsResponse> digestRows(DigestRowsRequest request) {
+        return serve(loads -> loads.digest(request, call.deadlineNanos()));
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> finishLoad(FinishLoadRequest request) {
+        int version = view.current().clusterVersion();
+        var settings = TableSettings.newBuilder()
+                .setName(request.getTable())
+                .setIsDefault(request.getTable().equals(NumberedDatabases.FIRST))
+                .setClusterVersion(version)
+                .setMaxKeyBytes(limits.maxKeyBytes(version))
+                .setMaxValueBytes(limits.valueBytes())
+                .setMaxNameBytes(limits.valueBytes())
+                .setMaxRequestBytes(limits.requestBytes())
+                .build();
+        return serve(loads -> loads.finish(request, settings, call.deadlineNanos())
+                .thenApply(switched -> ChangeResponse.newBuilder()
+                        .setEpoch(view.current().epoch().value())
+                        .build()));
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> cancelLoad(LoadRequest request) {
+        return commands.change(
+                LoadCommand.newBuilder()
+                        .setTable(request.getTable())
+                        .setGeneration(request.getGeneration())
+                        .setCancel(true)
+                        .build(),
+                call);
+    }
+
+    private <R> CompletionStage<R> serve(Function<TableLoads, CompletionStage<R>> step) {
+        var loads = new TableLoads(
+                partitions,
+                view::current,
+                (command, deadlineNanos) -> commands.send(command, call, deadlineNanos),
+                System::nanoTime,
+                TableLoads.Sizes.DEFAULT);
+        return completedFuture(loads).thenCompose(step).exceptionally(failure -> {
+            throw failure.getCause() instanceof LoadFailure rejected
+                    ? ApiException.of(rejected.reason(), Exceptions.messageOf(rejected))
+                    : ApiException.of(failure);
+        });
+    }
+}

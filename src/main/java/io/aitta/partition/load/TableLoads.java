@@ -1,0 +1,242 @@
+package io.aitta.partition.load;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.rows.RowCounter;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowRun;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.LoadState;
+import io.aitta.proto.record.v1.LoadedRun;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RunRequest;
+import io.aitta.proto.record.v1.RunResponse;
+import io.aitta.proto.record.v1.Seal;
+import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.AppendRunRequest;
+import io.aitta.proto.v1.DigestRowsRequest;
+import io.aitta.proto.v1.DigestRowsResponse;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.FinishLoadRequest;
+import io.aitta.proto.v1.LoadProgress;
+import io.aitta.proto.v1.LoadRequest;
+import io.aitta.proto.v1.RowTotals;
+import io.aitta.topology.LoadInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Carries out the requests of {@code aitta.v1.Loads} for a load that has begun. Keeps no state, and has no timers or retries: the
+ * command repeats a request that has failed. Methods throw {@link LoadFailure}, or return a stage that fails with it. Thread-safe.
+ *
+ * @param topology this node's topology, which may be stale
+ * @param nanos the clock of the deadlines
+ */
+public record TableLoads(
+        PartitionAccess partitions,
+        Supplier<Topology> topology,
+        Orchestrator orchestrator,
+        LongSupplier nanos,
+        Sizes sizes) {
+
+    @FunctionalInterface
+    public interface Orchestrator {
+        /** Completes when the command is in the topology, normally also in that of this node. Fails if it is not known to be. */
+        CompletionStage<?> submit(LoadCommand command, long deadlineNanos);
+    }
+
+    /** @param runsPerRequest how many runs one request copies or digests */
+    public record Sizes(int runBytes, int runsPerRequest) {
+        public static final Sizes DEFAULT = new Sizes(RowRun.TARGET_BYTES, 16);
+    }
+
+    /** The load with this generation. */
+    static LoadInfo find(Topology topology, String table, long generation) {
+        if (Long.compareUnsigned(generation, topology.epoch().value()) > 0) {
+            throw new LoadFailure(
+                    ErrorReason.PARTITION_NOT_FOUND, "this node does not know the load of table '" + table + "' yet");
+        }
+        return topology.load(table)
+                .filter(load -> load.generation() == generation)
+                .orElseThrow(() -> new LoadFailure(
+                        ErrorReason.LOAD_CONFLICT,
+                        "the load of table '" + table
+                                + (hasSwitched(topology, table, generation)
+                                        ? "' was completed by another command"
+                                        : "' was cancelled")));
+    }
+
+    static boolean hasSwitched(Topology topology, String table, long generation) {
+        return topology.table(table)
+                .filter(found -> found.createdEpoch().value() == generation)
+                .isPresent();
+    }
+
+    private static PartitionInfo partitionOf(LoadInfo load, int number) {
+        require(
+                number >= 0 && number < load.partitions().size(),
+                "the load has no partition " + Integer.toUnsignedString(number));
+        return load.partitions().get(number);
+    }
+
+    private static void require(boolean condition, String otherwise) {
+        if (!condition) {
+            throw new LoadFailure(ErrorReason.MALFORMED_REQUEST, otherwise);
+        }
+    }
+
+    /** Checks the run on the calling thread, which takes a few milliseconds. */
+    public CompletionStage<LoadProgress> append(AppendRunRequest request, long deadlineNanos) {
+        LoadInfo load = find(topology.get(), request.getTable(), request.getGeneration());
+        PartitionInfo partition = partitionOf(load, request.getPartition());
+        var calls = new LoadCalls(partitions, deadlineNanos);
+        if (request.getRun().isEmpty()) {
+            return calls.stateOf(partition.id()).thenApply(LoadState::getProgress);
+        }
+        require(!load.isMerge(), "a merge takes only the rows of its table");
+        var run = check(request.getRun(), partition, load)
+                .setAfter(request.getAfter())
+                .setIsLast(request.getIsLast());
+        return calls.send(partition.id(), Operation.newBuilder().setRun(run));
+    }
+
+    private static LoadedRun.Builder check(ByteString run, PartitionInfo partition, LoadInfo load) {
+        try {
+            return RowRun.check(run, partition.slots(), load.version());
+        } catch (IllegalArgumentException malformed) {
+            throw new LoadFailure(ErrorReason.MALFORMED_REQUEST, "the run is malformed: " + malformed.getMessage());
+        }
+    }
+
+    /** Seals the old generation, and switches: see {@link GenerationSwitch}. */
+    public CompletionStage<?> finish(FinishLoadRequest request, TableSettings settings, long deadlineNanos) {
+        return new GenerationSwitch(this, request, settings, deadlineNanos).run();
+    }
+
+    // ---- merges -------------------------------------------------------------------------------------------------
+
+    /** Copies the next runs of a merge. */
+    public CompletionStage<LoadProgress> copy(LoadRequest request, long deadlineNanos) {
+        LoadInfo load = find(topology.get(), request.getTable(), request.getGeneration());
+        var calls = new LoadCalls(partitions, deadlineNanos);
+        return calls.stateOf(partitionOf(load, 0).id()).thenCompose(state -> {
+            if (state.getProgress().getIsComplete()) {
+                return completedFuture(state.getProgress());
+            }
+            var from = state.getLastRow().isEmpty()
+                    ? firstRowOf(SlotRange.ALL)
+                    : ByteString.copyFrom(RowLayout.after(state.getLastRow().toByteArray()));
+            return readRun(load, from, calls)
+                    .thenCompose(
+                            first -> copy(load, first, state.getProgress().getTotals(), sizes.runsPerRequest(), calls));
+        });
+    }
+
+    /** Appends a run, and reads the next one meanwhile. */
+    private CompletionStage<LoadProgress> copy(
+            LoadInfo load, RunResponse read, RowTotals after, int runs, LoadCalls calls) {
+        PartitionInfo target = partitionOf(load, 0);
+        var run = check(read.getRun(), target, load)
+                .setAfter(after)
+                .setIsLast(read.getNext().isEmpty());
+        var appended = calls.send(target.id(), Operation.newBuilder().setRun(run));
+        // An empty run does not count, because the next request would read the same empty partitions again.
+        int left = run.getTotals().getRows() == 0 ? runs : runs - 1;
+        if (run.getIsLast() || left == 0) {
+            return appended;
+        }
+        var expected = RowCounter.sum(after, run.getTotals());
+        var next = readRun(load, read.getNext(), calls);
+        return appended.thenCompose(progress -> progress.getTotals().equals(expected)
+                ? next.thenCompose(more -> copy(load, more, expected, left, calls))
+                : completedFuture(progress));
+    }
+
+    private CompletionStage<RunResponse> readRun(LoadInfo load, ByteString from, LoadCalls calls) {
+        return readSealed(load, RunRequest.newBuilder().setFrom(from).setMaxBytes(sizes.runBytes()), calls);
+    }
+
+    /** Reads rows of the table that a merge copies. They no longer change: if they could, this seals the table first. */
+    private CompletionStage<RunResponse> readSealed(LoadInfo load, RunRequest.Builder request, LoadCalls calls) {
+        Topology now = topology.get();
+        require(find(now, load.name(), load.generation()).isMerge(), "the load is not a merge");
+        List<PartitionInfo> old = now.partitionsOf(load.name());
+        int slot = slotOf(request.getFrom());
+        PartitionId source = old.stream()
+                .filter(partition -> partition.slots().contains(slot))
+                .findAny()
+                .orElseThrow()
+                .id();
+
+        return calls.read(source, request, Optional.empty())
+                .thenCompose(read -> read.getSeal().getWritesEpoch() == load.generation()
+                        ? completedFuture(read)
+                        : calls.seal(old, Seal.newBuilder().setWritesEpoch(load.generation()))
+                                .thenCompose(paused -> calls.read(source, request, Optional.empty())));
+    }
+
+    private static ByteString firstRowOf(SlotRange slots) {
+        return ByteString.copyFrom(RowLayout.start(slots.firstBucket(), RowLayout.FIELD));
+    }
+
+    private static int slotOf(ByteString rowKey) {
+        return Byte.toUnsignedInt(rowKey.byteAt(0)) * KeyHash.SLOTS_PER_BUCKET;
+    }
+
+    // ---- digests ------------------------------------------------------------------------------------------------
+
+    public CompletionStage<DigestRowsResponse> digest(DigestRowsRequest request, long deadlineNanos) {
+        LoadInfo load = find(topology.get(), request.getTable(), request.getGeneration());
+        PartitionInfo partition = partitionOf(load, request.getPartition());
+        var from = request.getCursor().isEmpty() ? firstRowOf(partition.slots()) : request.getCursor();
+        require(partition.slots().contains(slotOf(from)), "the cursor belongs to another partition");
+        var rows = RunRequest.newBuilder()
+                .setFrom(from)
+                .setMaxBytes(sizes.runBytes() * sizes.runsPerRequest())
+                .setOnlyTotals(true);
+        var calls = new LoadCalls(partitions, deadlineNanos);
+        var reading = request.getNode().isEmpty()
+                ? readSealed(load, rows, calls)
+                : readReplica(partition, request.getNode(), rows, calls);
+        return reading.thenApply(read -> {
+            boolean hasMore = !read.getNext().isEmpty() && partition.slots().contains(slotOf(read.getNext()));
+            return DigestRowsResponse.newBuilder()
+                    .setTotals(read.getTotals())
+                    .setCursor(hasMore ? read.getNext() : ByteString.EMPTY)
+                    .build();
+        });
+    }
+
+    private static CompletionStage<RunResponse> readReplica(
+            PartitionInfo partition, String node, RunRequest.Builder rows, LoadCalls calls) {
+        var holder = partition.replicas().stream()
+                .map(ReplicaInfo::node)
+                .filter(id -> id.value().equals(node))
+                .findAny();
+        require(holder.isPresent(), "the node holds no replica of " + partition.id());
+        // The first read is cheap, for a command that polls a lagging replica.
+        return calls.read(partition.id(), RunRequest.newBuilder(), holder)
+                .thenApply(read -> requireComplete(read, node))
+                .thenCompose(complete -> calls.read(partition.id(), rows, holder))
+                .thenApply(read -> requireComplete(read, node));
+    }
+
+    /** A replica that has not started forwards the read to another node. */
+    private static RunResponse requireComplete(RunResponse read, String node) {
+        if (!read.getNode().equals(node) || !read.getLoad().getProgress().getIsComplete()) {
+            throw new LoadFailure(ErrorReason.TOO_STALE, "the replica on node " + node + " does not have all rows yet");
+        }
+        return read;
+    }
+}

@@ -1,0 +1,23 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.PartitionId;
+import io.aitta.kv.Seals;
+import io.aitta.partition.replica.requests.Placements;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.SealLevel;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
+
+/** What the node's topology says about a replica's generation of its table, at the time of each call: see {@link Placements}. */
+record Generation(BooleanSupplier isHidden, LongPredicate isSealWithdrawn) {
+    /** For a replica without a topology. */
+    static final Generation CURRENT = new Generation(() -> false, epoch -> false);
+
+    static Generation of(PartitionId id, Placements placements) {
+        return new Generation(() -> placements.isHidden(id), epoch -> placements.isSealWithdrawn(id, epoch));
+    }
+
+    SealLevel sealLevelOf(ApplyStateRecord state) {
+        return Seals.levelOf(state.getSeal(), isSealWithdrawn);
+    }
+}

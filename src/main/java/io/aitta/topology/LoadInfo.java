@@ -1,0 +1,112 @@
+package io.aitta.topology;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.RecoveryEpochs;
+import io.aitta.proto.record.v1.LoadRecord;
+import io.aitta.proto.record.v1.TableRecord;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.TableLoad;
+import java.util.List;
+
+/**
+ * An unfinished load: the next generation of a table, which clients cannot see. Its partitions are neither moved nor split, and
+ * it has no coordinator yet.
+ */
+public final class LoadInfo extends RecordView<LoadRecord> {
+    private final TableInfo table;
+    private final List<PartitionInfo> partitions;
+
+    LoadInfo(LoadRecord record) {
+        super(record);
+        table = new TableInfo(
+                TableRecord.newBuilder().setTable(message().getTable()).build());
+        partitions = record.getPartitionsList().stream().map(PartitionInfo::new).toList();
+    }
+
+    /** @param keepsOptions whether the switch keeps the options that the table has then */
+    public static LoadInfo of(TableLoad load, List<PartitionInfo> partitions, boolean keepsOptions) {
+        return new LoadInfo(LoadRecord.newBuilder()
+                .setLoad(load)
+                .setKeepsOptions(keepsOptions)
+                .addAllPartitions(partitions.stream().map(PartitionInfo::record).toList())
+                .build());
+    }
+
+    public TableLoad message() {
+        return record.getLoad();
+    }
+
+    /** The new generation. */
+    public TableInfo table() {
+        return table;
+    }
+
+    public String name() {
+        return table.name();
+    }
+
+    /** The topology epoch in which the load began, which identifies it. */
+    public long generation() {
+        return table.createdEpoch().value();
+    }
+
+    /** The version of the loaded keys, which is above all versions of the earlier generations. */
+    public long version() {
+        return RecoveryEpochs.firstRevisionOf(table.message().getInitialRecoveries());
+    }
+
+    public List<PartitionInfo> partitions() {
+        return partitions;
+    }
+
+    public boolean isMerge() {
+        return message().getMode() == LoadMode.LOAD_MODE_MERGE;
+    }
+
+    public boolean keepsOptions() {
+        return record.getKeepsOptions();
+    }
+
+    public boolean isOn(NodeId node) {
+        return partitions.stream().anyMatch(partition -> partition.isHeldBy(node));
+    }
+
+    /** The topology epoch in which the current attempt to switch began; 0 if no switch is in progress. */
+    public long switchEpoch() {
+        return record.getSwitchEpoch();
+    }
+
+    /** Whether the load relies on the seal of this topology epoch. */
+    boolean hasSeal(long epoch) {
+        return epoch == switchEpoch() || isMerge() && epoch == generation();
+    }
+
+    /** Whether the old generation went through a forced recovery since {@link #sealing}, which may have lost a seal. */
+    public boolean mayHaveLostSeal(TableInfo old) {
+        return old.message().getRecoveries() != record.getSealedRecoveries();
+    }
+
+    /** Returns a copy that relies on the seals of this table from now on. */
+    public LoadInfo sealing(TableInfo old) {
+        return new LoadInfo(record.toBuilder()
+                .setSealedRecoveries(old.message().getRecoveries())
+                .build());
+    }
+
+    public LoadInfo withSwitchEpoch(long epoch) {
+        return new LoadInfo(record.toBuilder().setSwitchEpoch(epoch).build());
+    }
+
+    LoadInfo with(PartitionInfo changed) {
+        return new LoadInfo(record.toBuilder()
+                .setPartitions(changed.id().partition(), changed.record())
+                .build());
+    }
+
+    /** Says what the load is, and what an operator can do about it. */
+    public String advice() {
+        return "table '" + name() + "' has an unfinished " + message().getDescription()
+                + ". If that command is no longer running, resume it, or remove its data with 'aitta table cancel-load "
+                + name() + "'";
+    }
+}

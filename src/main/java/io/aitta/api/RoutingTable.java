@@ -34,6 +34,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -183,6 +184,13 @@ public final class RoutingTable {
         TableRoutes routes = tables.get(partition.table());
         return partition.tableEpoch() <= topology.getEpoch()
                 && (routes == null || routes.tableEpoch() != partition.tableEpoch());
+    }
+
+    /** The generation with which a load has replaced a table; empty if the table is still in service, or was dropped. */
+    public Optional<TableRoutes> successorOf(TableRoutes old) {
+        return Optional.ofNullable(tables.get(old.name()))
+                .filter(now -> now.tableEpoch() > old.tableEpoch()
+                        && !now.table.getLoadSource().isEmpty());
     }
 
     /** @throws ApiException if there is no such table */

@@ -39,9 +39,9 @@
  * get that value, and {@code RowLayout} splits it into chunks. Reads and scans reassemble the string at the replica,
  * from one snapshot. Only backups see the chunks.
  *
- * <p><b>Copying collections.</b> Export, import, restore, {@code DUMP} and {@code RESTORE} ({@code kv.rdb}) all move a
+ * <p><b>Copying collections.</b> Export, import, {@code DUMP} and {@code RESTORE} ({@code kv.rdb}) all move a
  * collection as {@code Element}s, which {@code ElementCodec} reads from stored rows and loads through the class of the
- * type. So no client ever writes a stored row.
+ * type. Only an administrator's load writes stored rows: see {@code PartitionLoad}.
  *
  * <h2>Where things are decided</h2>
  *

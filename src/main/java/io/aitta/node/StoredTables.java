@@ -81,6 +81,7 @@ public final class StoredTables implements AutoCloseable {
             if (id.equals(table.partition(0).sibling(id.partition()))
                     && !id.isCoordinator()
                     && state.getAppliedIndex() > 0
+                    && (!table.beginsWithLoad() || state.getLoad().getProgress().getIsComplete())
                     && !state.getLeaving()) {
                 slots.put(id.partition(), SlotRanges.of(state));
                 millis = Math.max(millis, state.getTimestampMillis());

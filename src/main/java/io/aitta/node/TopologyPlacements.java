@@ -12,6 +12,7 @@ import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
 import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
 import java.util.Comparator;
@@ -275,5 +276,14 @@ public final class TopologyPlacements implements Placements {
     @Override
     public boolean isSealWithdrawn(PartitionId partition, long sealEpoch) {
         return topology.get().isSealWithdrawn(partition, sealEpoch);
+    }
+
+    @Override
+    public boolean beginsWithLoad(PartitionId partition) {
+        return !partition.isCoordinator()
+                && onDisk.get()
+                        .generationOf(partition)
+                        .filter(TableInfo::beginsWithLoad)
+                        .isPresent();
     }
 }

@@ -214,6 +214,11 @@ public final class TableInfo extends RecordView<TableRecord> {
                 .setInitialRecoveries(table.getRecoveries()));
     }
 
+    /** Whether a load has created this generation. */
+    public boolean beginsWithLoad() {
+        return !message().getLoadSource().isEmpty();
+    }
+
     /** Returns an empty generation with this table's settings, whose Raft groups begin in the given recovery epoch. */
     public TableInfo generation(Epoch created, int partitions, int recoveryEpoch, String source) {
         return with(table -> table.setCreatedEpoch(created.value())

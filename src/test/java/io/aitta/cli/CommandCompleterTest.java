@@ -51,6 +51,7 @@ class CommandCompleterTest {
                         "alter",
                         "split",
                         "merge",
+                        "cancel-load",
                         "list",
                         "describe",
                         "drop",

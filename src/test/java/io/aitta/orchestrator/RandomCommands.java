@@ -1,10 +1,13 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.Message;
+import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
+import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.AlterUserRequest;
+import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.RecordBackupRequest;
@@ -54,7 +57,7 @@ final class RandomCommands {
     }
 
     private TopologyCommand command() {
-        return switch (random.nextInt(12)) {
+        return switch (random.nextInt(14)) {
             case 0 ->
                 random.nextBoolean()
                         ? new TopologyCommand.RegisterNode(newcomer())
@@ -79,6 +82,7 @@ final class RandomCommands {
                     default -> new TopologyCommand.ReportRecovered(some(this::partition));
                 };
             case 6 -> recover();
+            case 7, 8 -> new TopologyCommand.ByAdmin(load(), up(), 3, random.nextInt(1_000));
             default -> new TopologyCommand.ByAdmin(adminCommand(), up(), 3, random.nextInt(1_000));
         };
     }
@@ -122,7 +126,7 @@ final class RandomCommands {
                                 .setLocation("/backups")
                                 .setStartedMillis(random.nextInt(1_000))
                                 .build();
-            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 4 : 1 + random.nextInt(5));
+            case 17 -> AdminRequests.finalizeUpgrade(random.nextBoolean() ? 5 : 1 + random.nextInt(6));
             case 18 -> AdminRequests.place(random.nextBoolean() ? "a" : "b", Map.of("b", random.nextInt(2)));
             case 19 -> AdminRequests.moveToRegion(random.nextBoolean() ? "a" : "b");
             case 16 -> AdminRequests.splitTable(table(), OptionalInt.of(random.nextInt(9)));
@@ -132,6 +136,32 @@ final class RandomCommands {
                         ? AdminRequests.rebalance(perhaps(this::table), OptionalLong.empty())
                         : AdminRequests.pauseBalancing(random.nextBoolean());
         };
+    }
+
+    private Message load() {
+        if (!Feature.LOADS.isEnabledAt(topology.clusterVersion())) {
+            return AdminRequests.finalizeUpgrade(5);
+        }
+        String name = table();
+        var command = LoadCommand.newBuilder().setTable(name);
+        var load = topology.load(name).orElse(null);
+        if (load == null) {
+            return command.setBegin(BeginLoadRequest.newBuilder()
+                            .setModeValue(random.nextInt(4))
+                            .setDescription("load")
+                            .setSource("s")
+                            .setReplacesEpoch(topology.table(name)
+                                    .map(old -> old.createdEpoch().value())
+                                    .orElse(0L)))
+                    .build();
+        }
+        switch (random.nextInt(6)) {
+            case 0 -> command.setCancel(true);
+            case 1 -> command.setAbortSwitch(load.switchEpoch());
+            case 2, 3 -> command.setBeginSwitch(true);
+            default -> command.setCommitSwitch(load.switchEpoch());
+        }
+        return command.setGeneration(load.generation()).build();
     }
 
     private Message userCommand() {
@@ -180,7 +210,7 @@ final class RandomCommands {
         String name = "n" + random.nextInt(9);
         return NodeInfo.unregistered(
                         new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4))
-                .withRelease(new Release("r", 3, random.nextInt(8) == 0 ? 3 : 4));
+                .withRelease(new Release("r", 3, random.nextInt(8) == 0 ? 3 : 5));
     }
 
     private NodeId node() {

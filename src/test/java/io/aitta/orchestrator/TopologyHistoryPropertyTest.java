@@ -101,6 +101,7 @@ class TopologyHistoryPropertyTest {
                         .as("it waits for its new data directory")
                         .isTrue();
                 assertThat(topology.partitionsOn(node.id())).isEmpty();
+                assertThat(topology.loads()).noneMatch(load -> load.isOn(node.id()));
             }
         }
         assertThat(topology.nodes()).isNotEmpty();
@@ -121,7 +122,7 @@ class TopologyHistoryPropertyTest {
         var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULT_REPLICAS);
         // Every node is upgraded, so that an upgrade can be finalized.
         var upgraded = Topologies.after(Topology.EMPTY, found).toBuilder();
-        nodes.forEach(node -> upgraded.put(node.withRelease(new Release("next", 3, 4))));
+        nodes.forEach(node -> upgraded.put(node.withRelease(new Release("next", 3, 5))));
         return upgraded.build();
     }
 }

@@ -6,6 +6,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
 import io.aitta.common.Exceptions;
+import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.config.LimitSettings;
 import io.aitta.orchestrator.TopologyView;
@@ -32,6 +33,7 @@ import io.aitta.topology.LoadInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
+import io.aitta.topology.balancer.DiskCapacity;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -52,7 +54,9 @@ record LoadService(
         TableService.checkValueLimit(request.getDefinition().getOptions(), limits);
         return live.diskCapacity(call.deadlineNanos())
                 .thenCompose(disks -> {
-                    disks.availableBytes().forEach((node, bytes) -> command.putAvailableBytes(node.value(), bytes));
+                    disks.availableBytes()
+                            .forEach((node, bytes) ->
+                                    command.putAvailableBytes(node.value(), bytes - stillToLoad(node, disks)));
                     if (request.getMode() == LoadMode.LOAD_MODE_MERGE) {
                         command.getBeginBuilder()
                                 .setEstimatedBytes(view.current().partitionsOf(request.getTable()).stream()
@@ -73,6 +77,19 @@ record LoadService(
                                     ErrorReason.LOAD_CONFLICT,
                                     "another command has ended the load of table '" + request.getTable() + "'"));
                 });
+    }
+
+    /** The disk space that the unfinished loads are going to take on a node. */
+    private long stillToLoad(NodeId node, DiskCapacity disks) {
+        long bytes = 0;
+        for (LoadInfo load : view.current().loads()) {
+            long each = load.message().getEstimatedBytes() / load.partitions().size();
+            bytes += load.partitions().stream()
+                    .filter(partition -> partition.isHeldBy(node))
+                    .mapToLong(partition -> Math.max(0, each - disks.bytesOf(partition.id())))
+                    .sum();
+        }
+        return bytes;
     }
 
     private static TableLoad messageOf(LoadInfo load) {

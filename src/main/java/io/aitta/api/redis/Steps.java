@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
+import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.Backoff;
 import io.aitta.kv.DividedRead;
@@ -38,6 +39,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
             ErrorReason.NO_QUORUM,
             ErrorReason.NO_PRIMARY,
             ErrorReason.PARTITION_NOT_FOUND,
+            ErrorReason.TABLE_PAUSED,
             ErrorReason.STOPPING,
             ErrorReason.DISK_STALLED,
             ErrorReason.OVERLOADED,
@@ -170,7 +172,11 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         var affected = spans ? group.subList(0, 1) : group;
         Function<Rejection, CompletableFuture<Void>> onRejection = rejection -> {
             if (Routing.isMisrouted(rejection)) {
-                return redirect(affected, level, deadlineNanos);
+                return redirect(affected, routing.refresh(group.get(0).table, deadlineNanos), level, deadlineNanos);
+            }
+            var successor = routing.now().successorOf(group.get(0).table);
+            if (successor.isPresent()) {
+                return redirect(affected, CompletableFuture.completedFuture(successor.get()), level, deadlineNanos);
             }
             if (!RETRYABLE.contains(rejection.reason()) || !hasTimeToRetry(retries, deadlineNanos)) {
                 throw ApiException.of(rejection);
@@ -254,23 +260,22 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         return paused;
     }
 
-    private CompletableFuture<Void> redirect(List<Step> group, ReadLevel level, long deadlineNanos) {
-        return routing.refresh(group.get(0).table, deadlineNanos)
-                .thenComposeAsync(
-                        newer -> {
-                            var moved =
-                                    group.stream().map(step -> step.in(newer)).toList();
-                            // More reads than a pipeline's group are the parts of one command, and have no order.
-                            var done = moved.size() > PartitionQueue.MAX_READS
-                                    ? readAll(moved, level, deadlineNanos)
-                                    : readInOrder(moved, level, deadlineNanos);
-                            return done.thenRun(() -> {
-                                for (int i = 0; i < group.size(); i++) {
-                                    group.get(i).outcome = moved.get(i).outcome;
-                                    group.get(i).error = moved.get(i).error;
-                                }
-                            });
-                        },
-                        tasks);
+    private CompletableFuture<Void> redirect(
+            List<Step> group, CompletableFuture<TableRoutes> routes, ReadLevel level, long deadlineNanos) {
+        return routes.thenComposeAsync(
+                newer -> {
+                    var moved = group.stream().map(step -> step.in(newer)).toList();
+                    // More reads than a pipeline's group are the parts of one command, and have no order.
+                    var done = moved.size() > PartitionQueue.MAX_READS
+                            ? readAll(moved, level, deadlineNanos)
+                            : readInOrder(moved, level, deadlineNanos);
+                    return done.thenRun(() -> {
+                        for (int i = 0; i < group.size(); i++) {
+                            group.get(i).outcome = moved.get(i).outcome;
+                            group.get(i).error = moved.get(i).error;
+                        }
+                    });
+                },
+                tasks);
     }
 }

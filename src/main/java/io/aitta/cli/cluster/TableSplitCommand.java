@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
             "Splits a table into more partitions, while its clients keep running.",
             "The widest partitions are halved in the background, so a power of two gives equal partitions. A split "
                     + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Only "
-                    + "'aitta table merge' undoes a split, and it pauses the table.",
+                    + "'aitta table merge' undoes a split, and it pauses the writes.",
             TableSplitCommand.DIFFERENCES,
             "Transactions keep working on any keys, but are slower if their keys are in several partitions. So try "
                     + "--dry-run first, under the usual load. A split that it advises against needs a confirmation. A split table can have no search index."

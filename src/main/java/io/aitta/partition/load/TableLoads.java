@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.common.Names;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.RowCounter;
@@ -63,6 +64,7 @@ public record TableLoads(
 
     /** The load with this generation. */
     static LoadInfo find(Topology topology, String table, long generation) {
+        require(Names.isTable(table), Names.notATable(table));
         if (Long.compareUnsigned(generation, topology.epoch().value()) > 0) {
             throw new LoadFailure(
                     ErrorReason.PARTITION_NOT_FOUND, "this node does not know the load of table '" + table + "' yet");

@@ -9,15 +9,23 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 
 /** What the node's topology says about a replica's generation of its table, at the time of each call: see {@link Placements}. */
-record Generation(BooleanSupplier isHidden, LongPredicate isSealWithdrawn) {
+record Generation(boolean beginsWithLoad, BooleanSupplier isHidden, LongPredicate isSealWithdrawn) {
     /** For a replica without a topology. */
-    static final Generation CURRENT = new Generation(() -> false, epoch -> false);
+    static final Generation CURRENT = new Generation(false, () -> false, epoch -> false);
 
     static Generation of(PartitionId id, Placements placements) {
-        return new Generation(() -> placements.isHidden(id), epoch -> placements.isSealWithdrawn(id, epoch));
+        return new Generation(
+                placements.beginsWithLoad(id),
+                () -> placements.isHidden(id),
+                epoch -> placements.isSealWithdrawn(id, epoch));
     }
 
     SealLevel sealLevelOf(ApplyStateRecord state) {
         return Seals.levelOf(state.getSeal(), isSealWithdrawn);
+    }
+
+    /** A replica that lags may still lack rows of the load after the switch. It then has no state that the table ever had. */
+    boolean isPartial(ApplyStateRecord state) {
+        return beginsWithLoad && !state.getLoad().getProgress().getIsComplete();
     }
 }

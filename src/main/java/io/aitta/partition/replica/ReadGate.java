@@ -403,9 +403,9 @@ public final class ReadGate {
         return staleness.isWithin(nanos, progress.appliedIndex(), now) && !clock.hasJumpedSince(now - nanos);
     }
 
-    /** Whether anything was applied. Otherwise the replica may be about to receive a snapshot. */
+    /** Whether the replica has some state of its partition. Otherwise it may be about to receive a snapshot, or the rest of a load. */
     private boolean hasApplied() {
-        return progress.appliedIndex() > 0;
+        return progress.appliedIndex() > 0 && !generation.isPartial(store.applyState());
     }
 
     /** Whether the replica belongs to its group. If not, it may lag far behind without knowing. */

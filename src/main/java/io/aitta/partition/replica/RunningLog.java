@@ -217,6 +217,7 @@ final class RunningLog {
     /** Whether a load must wait for its slowest working replica, which would otherwise end up needing a snapshot. */
     private boolean isLoadAhead(Status status) {
         return ApplyStates.isLoading(local.store().applyState())
+                && local.generation.isHidden().getAsBoolean()
                 && local.nowNanos() - proposedNanos < MAX_LOAD_WAIT_NANOS
                 && status.membership().all().stream()
                         .anyMatch(peer -> raft.lagOf(peer).orElse(0) > MAX_LOAD_LAG

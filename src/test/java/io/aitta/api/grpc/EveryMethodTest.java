@@ -6,6 +6,7 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.KvProto;
+import io.aitta.proto.v1.LoadProto;
 import io.grpc.CallOptions;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
@@ -70,6 +71,7 @@ class EveryMethodTest extends SingleNodeFixture {
                         KvProto.getDescriptor(),
                         AdminProto.getDescriptor(),
                         BackupProto.getDescriptor(),
+                        LoadProto.getDescriptor(),
                         HealthProto.getDescriptor())
                 .flatMap(file -> file.getServices().stream())
                 .flatMap(service -> service.getMethods().stream())

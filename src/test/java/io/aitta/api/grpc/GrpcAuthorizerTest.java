@@ -19,6 +19,7 @@ import io.aitta.kv.redis.scripts.Scripts;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.KvProto;
+import io.aitta.proto.v1.LoadProto;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -98,7 +99,14 @@ class GrpcAuthorizerTest {
             "Admin/SetTableReplicas",
             "Admin/SetTableLearners",
             "Admin/SplitTable",
-            "Admin/CompareReplicas");
+            "Admin/CompareReplicas",
+            "Loads/BeginLoad",
+            "Loads/DescribeLoad",
+            "Loads/AppendRun",
+            "Loads/CopyRuns",
+            "Loads/DigestRows",
+            "Loads/FinishLoad",
+            "Loads/CancelLoad");
 
     private static final String PIPELINE = "Kv/Pipeline";
 
@@ -398,6 +406,7 @@ class GrpcAuthorizerTest {
                         KvProto.getDescriptor(),
                         AdminProto.getDescriptor(),
                         BackupProto.getDescriptor(),
+                        LoadProto.getDescriptor(),
                         HealthProto.getDescriptor())
                 .flatMap(file -> file.getServices().stream())
                 .flatMap(service -> service.getMethods().stream());

@@ -24,6 +24,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.KvProto;
+import io.aitta.proto.v1.LoadProto;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.grpc.CallOptions;
@@ -133,6 +134,7 @@ class WireTest {
                 KvProto.getDescriptor(),
                 AdminProto.getDescriptor(),
                 BackupProto.getDescriptor(),
+                LoadProto.getDescriptor(),
                 HealthProto.getDescriptor())) {
             for (var service : file.getServices()) {
                 for (var method : service.getMethods()) {

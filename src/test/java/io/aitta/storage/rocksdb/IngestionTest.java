@@ -10,6 +10,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.rows.EffectsCodec;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowRun;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.SnapshotRow;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -211,6 +215,61 @@ class IngestionTest {
             receiver.drop(P);
             assertThat(withTheRest(first, view).equals(rowsOf(from))).isTrue();
         }
+    }
+
+    @Test
+    void aLoadContinuesFromItsApplyStateAfterAPowerCutAtAnyRun() {
+        var entries = loadOf(from);
+        var to = receiver.replica(P);
+        for (int index = 1; index <= entries.size(); index++) {
+            to.apply(index, 1, entries.get(index - 1));
+            long promised = index % 5 == 0 ? to.prepareFlush().getAppliedIndex() : 0;
+            receiver.flush();
+            try (var restarted = afterPowerCut()) {
+                assertThat(restarted.replica(P).applyState().getAppliedIndex()).isGreaterThanOrEqualTo(promised);
+                assertCompletes(restarted.replica(P), entries);
+            }
+        }
+        assertThat(files("receiver", ".tmp")).isEmpty();
+    }
+
+    @Test
+    void aLoadThatHasLostAFileFallsBackToTheRunsThatItHasIngested() throws IOException {
+        var entries = loadOf(from);
+        var to = receiver.replica(P);
+        IntStream.range(0, 3).forEach(i -> to.apply(i + 1, 1, entries.get(i)));
+        Files.delete(files("receiver", ".tmp").get(0));
+
+        assertThatThrownBy(to::prepareFlush).isInstanceOf(StoreException.class);
+
+        assertThat(to.applyState().getAppliedIndex()).isEqualTo(2);
+        assertCompletes(to, entries);
+    }
+
+    private void assertCompletes(ReplicaStore replica, List<byte[]> entries) {
+        for (int next = (int) replica.applyState().getAppliedIndex(); next < entries.size(); next++) {
+            replica.apply(next + 1, 1, entries.get(next));
+        }
+        assertThat(contentOf(replica).values()).isEqualTo(contentOf(from).values());
+    }
+
+    /** The log entries that load a replica's rows, in runs of 200 KB. */
+    private static List<byte[]> loadOf(ReplicaStore replica) {
+        var entries = new ArrayList<byte[]>();
+        try (var view = replica.view()) {
+            for (byte[] next = RowLayout.start(0, RowLayout.FIELD); next.length > 0; ) {
+                var run = new RowRun.Builder();
+                next = view.copyRows(next, 200_000, run);
+                var effects = Effects.newBuilder().setRun(run.build());
+                effects.getLoadBuilder()
+                        .getProgressBuilder()
+                        .setIsComplete(next.length == 0)
+                        .getTotalsBuilder()
+                        .setBytes(200_000L * (entries.size() + 1));
+                entries.add(EffectsCodec.encode(effects));
+            }
+        }
+        return entries;
     }
 
     private static List<SnapshotRow> withTheRest(ReplicaStore.Chunk first, ReplicaStore.View view) {

@@ -14,6 +14,7 @@ import com.google.protobuf.Message;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.LoadCommand;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -334,6 +335,8 @@ class TopologyStateTest {
     void everyCommandHasARule() {
         assertThat(TopologyCommand.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
         assertThat(AdminRules.types())
+                // The service Loads sends this command.
+                .filteredOn(type -> type != LoadCommand.class)
                 .extracting(Class::getSimpleName)
                 .containsExactlyInAnyOrderElementsOf(
                         AdminProto.getDescriptor().getServices().get(0).getMethods().stream()

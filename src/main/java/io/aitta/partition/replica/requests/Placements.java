@@ -120,4 +120,9 @@ public interface Placements {
     default boolean isSealWithdrawn(PartitionId partition, long sealEpoch) {
         return false;
     }
+
+    /** Whether a load fills the partition's generation, or has filled it. */
+    default boolean beginsWithLoad(PartitionId partition) {
+        return false;
+    }
 }

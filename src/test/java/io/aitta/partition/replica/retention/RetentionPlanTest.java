@@ -51,6 +51,16 @@ class RetentionPlanTest {
     }
 
     @Test
+    void theRunsOfALoadStayOnlyForALaggingReplicaAndNeverDisplaceOtherEntries() {
+        assertThat(keptAfter(GIB, new RetentionPlan.Log(chunks(100, 100, 100), 3, NOBODY, 2)))
+                .containsExactly(2L);
+        assertThat(keptAfter(GIB, new RetentionPlan.Log(chunks(100, 100, 100), 3, 1, 3)))
+                .containsExactly(1L);
+        assertThat(keptAfter(3 * MIB, log(NOBODY, 1, 2), new RetentionPlan.Log(chunks(100, 100, 100), 3, 0, 3)))
+                .containsExactly(0L, 2L);
+    }
+
+    @Test
     void entriesThatAReaderNeedsAreTrimmedLast() {
         assertThat(keptAfter(3 * MIB, log(1, 1, 2, 3), log(NOBODY, 4, 5, 6))).containsExactly(1L, 2L);
         assertThat(keptAfter(MIB, log(1, 1, 2, 3), log(NOBODY, 4, 5, 6))).containsExactly(2L, 3L);

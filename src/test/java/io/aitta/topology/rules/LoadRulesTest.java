@@ -1,0 +1,164 @@
+package io.aitta.topology.rules;
+
+import static io.aitta.topology.rules.TopologyDriver.id;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.proto.v1.MergeStep;
+import io.aitta.proto.v1.MergeStepKind;
+import io.aitta.topology.LoadInfo;
+import io.aitta.topology.TopologyCommand;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class LoadRulesTest {
+    private final TopologyDriver cluster = new TopologyDriver("n1", "n2", "n3");
+
+    @BeforeEach
+    void createTable() {
+        cluster.accept(CreateTableRequest.newBuilder()
+                .setName("t")
+                .setPartitions(2)
+                .setReplicas(2)
+                .build());
+    }
+
+    private LoadCommand.Builder begin(LoadMode mode) {
+        return LoadCommand.newBuilder()
+                .setTable("t")
+                .setBegin(BeginLoadRequest.newBuilder()
+                        .setMode(mode)
+                        .setDescription("load")
+                        .setSource("s")
+                        .setEstimatedBytes(100)
+                        .setReplacesEpoch(cluster.table("t").createdEpoch().value()));
+    }
+
+    private LoadInfo load() {
+        return cluster.topology().load("t").orElseThrow();
+    }
+
+    private LoadCommand.Builder step() {
+        return LoadCommand.newBuilder().setTable("t").setGeneration(load().generation());
+    }
+
+    private long beginSwitch() {
+        cluster.accept(step().setBeginSwitch(true).build());
+        return load().switchEpoch();
+    }
+
+    @Test
+    void onlyTheAttemptWhoseSealsAreInForceCanSwitch() {
+        var old = cluster.table("t").partition(0);
+        cluster.accept(begin(LoadMode.LOAD_MODE_OVERWRITE).build());
+        var stale = cluster.topology();
+        long first = beginSwitch();
+        cluster.accept(step().setAbortSwitch(first).build());
+        long second = beginSwitch();
+
+        assertThat(stale.isSealWithdrawn(old, first)).isFalse();
+        assertThat(cluster.topology().isSealWithdrawn(old, first)).isTrue();
+        assertThat(cluster.rejected(step().setCommitSwitch(first).build()).message())
+                .contains("was aborted");
+        cluster.unchangedBy(step().setAbortSwitch(first).build());
+
+        var commit = step().setCommitSwitch(second);
+        cluster.accept(commit.build());
+        cluster.unchangedBy(commit.build());
+        assertThat(cluster.topology().isSealWithdrawn(old, second)).isFalse();
+        assertThat(cluster.topology().coordinatorOf("t")).isPresent();
+        assertThat(cluster.rejected(commit.setCancel(true).build()).message()).contains("cannot be cancelled");
+    }
+
+    @Test
+    void aLoadAvoidsAFullNodeButNeverGivesUpAReplicaForSpace() {
+        var merge = begin(LoadMode.LOAD_MODE_MERGE).putAvailableBytes("n1", 99);
+
+        assertThat(cluster.rejected(merge.clone().putAvailableBytes("n2", 99).build())
+                        .reason())
+                .isEqualTo(ErrorReason.NOT_ENOUGH_SPACE);
+
+        cluster.accept(merge.build());
+        assertThat(load().partitions().get(0).voters()).containsExactlyInAnyOrder(id("n2"), id("n3"));
+    }
+
+    @Test
+    void aRestoreSurvivesTheDropOfItsTableAndKeepsItsName() {
+        cluster.accept(begin(LoadMode.LOAD_MODE_OVERWRITE).build());
+        cluster.accept(AdminRequests.dropTable("t"));
+
+        assertThat(cluster.rejected(CreateTableRequest.newBuilder().setName("t").build())
+                        .message())
+                .contains("aitta table cancel-load t");
+        cluster.accept(step().setCommitSwitch(beginSwitch()).build());
+
+        cluster.accept(begin(LoadMode.LOAD_MODE_MERGE).build());
+        cluster.accept(AdminRequests.dropTable("t"));
+        assertThat(cluster.topology().loads()).isEmpty();
+    }
+
+    @Test
+    void aMergeCannotSwitchAfterAForcedRecoveryThatMayHaveLostItsSeal() {
+        cluster.accept(begin(LoadMode.LOAD_MODE_MERGE).build());
+        var survivor = cluster.topology().partitionsOf("t").get(0).preferredPrimary();
+        cluster.accept(
+                TopologyDriver.byAdmin(AdminRequests.recoverPartition("t", 0, List.of(survivor)), Set.of(survivor)));
+
+        assertThat(cluster.rejected(step().setCommitSwitch(beginSwitch()).build())
+                        .message())
+                .contains("forced recovery");
+    }
+
+    @Test
+    void aNodeWithReplicasOfALoadIsRemovedOnlyByForceWhichCancelsTheLoad() {
+        cluster.accept(new TopologyCommand.RegisterNode(TopologyStateTest.node("n4", 1)));
+        cluster.accept(begin(LoadMode.LOAD_MODE_OVERWRITE).build());
+
+        assertThat(cluster.rejected(AdminRequests.removeNode(id("n4"), false)).message())
+                .contains("holds replicas of a load");
+        cluster.accept(AdminRequests.removeNode(id("n4"), true));
+
+        assertThat(cluster.topology().loads()).isEmpty();
+    }
+
+    @Test
+    void theCommandOfRelease040CompletesItsMergeButBeginsNoneAfterTheUpgrade() {
+        var pause = mergeStep(MergeStep.newBuilder()
+                .setKind(MergeStepKind.MERGE_STEP_KIND_PAUSE)
+                .setNextId(1));
+        assertThat(cluster.rejected(pause).message()).contains("release 0.5.0");
+
+        var topology = Topologies.after(
+                        cluster.topology().toBuilder().setClusterVersion(4).build(), pause)
+                .toBuilder()
+                .setClusterVersion(5)
+                .build();
+        topology = Topologies.after(
+                topology,
+                mergeStep(MergeStep.newBuilder()
+                        .setKind(MergeStepKind.MERGE_STEP_KIND_REPLACE)
+                        .setId(1)
+                        .setNextId(2)
+                        .setBackup("b")));
+        topology = Topologies.after(
+                topology,
+                mergeStep(MergeStep.newBuilder()
+                        .setKind(MergeStepKind.MERGE_STEP_KIND_FINISH)
+                        .setId(2)));
+
+        assertThat(topology.partitionsOf("t")).hasSize(1);
+        assertThat(topology.table("t").orElseThrow().message().hasMerge()).isFalse();
+    }
+
+    private TopologyCommand mergeStep(MergeStep.Builder step) {
+        return TopologyDriver.byAdmin(
+                AlterTableRequest.newBuilder().setName("t").setMerge(step).build(), cluster.up());
+    }
+}

@@ -60,11 +60,12 @@ public interface BenchStore {
             private static final int LOAD_WINDOW_BYTES = 4 << 20;
             private static final int MAX_LOAD_WINDOW = 4_096;
 
-            private final SetBatcher batcher = new SetBatcher(this::set, this::multiSet);
+            private final SetBatcher<Map.Entry<ByteString, ByteString>> batcher =
+                    new SetBatcher<>(entry -> set(entry.getKey(), entry.getValue()), this::multiSet);
 
             @Override
             public CompletionStage<?> load(ByteString key, ByteString value) {
-                return batcher.set(key, value);
+                return batcher.set(Map.entry(key, value), (long) key.size() + value.size());
             }
 
             @Override

@@ -269,12 +269,19 @@ public final class AittaTable {
     /** @param message a builder that is reused for each entry */
     private AittaFuture<List<WriteOutcome>> setAll(
             List<Map.Entry<ByteString, ByteString>> entries, KeyValue.Builder message) {
+        return multiSetEntries(entries.stream()
+                .map(entry -> message.setKey(entry.getKey())
+                        .setValue(entry.getValue())
+                        .build())
+                .toList());
+    }
+
+    /** Writes multiple entries like {@link #multiSet(List)}. Each has its own time to live, and may be a collection. */
+    public AittaFuture<List<WriteOutcome>> multiSetEntries(List<KeyValue> entries) {
         if (entries.isEmpty()) {
             return AittaFuture.completed(List.of());
         }
-        var request = MultiSetRequest.newBuilder();
-        entries.forEach(
-                entry -> request.addEntries(message.setKey(entry.getKey()).setValue(entry.getValue())));
+        var request = MultiSetRequest.newBuilder().addAllEntries(entries);
         var firstKey = entries.get(0).getKey();
         return scope.begin(new MultiWriteCall<>(
                 scope, KvGrpc.getMultiSetMethod(), firstKey, entries.size(), request, WRITE_OUTCOMES));

@@ -34,6 +34,9 @@ public enum Feature {
 
     /** Primaries serve their shares of a read across partitions, so that the read needs no coordinator. */
     WATERMARK_READS(4),
+    /** An entry of MultiSet may be a collection. */
+    COLLECTIONS_IN_MULTI_SET(5),
+
     /** The journal's segments are named {@code *.seg}. Release 0.4.0 finds only those named {@code *.log}. */
     SEGMENT_SUFFIX(5),
 

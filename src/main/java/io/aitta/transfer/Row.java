@@ -49,10 +49,13 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
 
     /** The size of the key and the elements. */
     public long contentBytes() {
-        return key.size()
-                + (isString()
-                        ? value().size()
-                        : items().mapToLong(ByteString::size).sum());
+        long bytes = key.size();
+        for (Element element : elements) {
+            for (ByteString item : element.items()) {
+                bytes += item.size();
+            }
+        }
+        return bytes;
     }
 
     /** The size of the string, or of the largest name or value of an element. */

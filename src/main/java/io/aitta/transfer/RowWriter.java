@@ -8,10 +8,14 @@ import io.aitta.client.AittaTable;
 import io.aitta.client.Condition;
 import io.aitta.client.SetOptions;
 import io.aitta.client.SetResult;
+import io.aitta.client.WriteOutcome;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
+import io.aitta.proto.v1.CollectionElement;
+import io.aitta.proto.v1.CollectionValue;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.KeyValue;
 import io.aitta.proto.v1.RedisReply;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -55,7 +59,11 @@ public final class RowWriter implements Pump.Sink<Object> {
     private final AittaTable table;
     private final boolean ifAbsent;
     private final boolean resumed;
-    private final SetBatcher strings;
+    private final SetBatcher<Row> strings;
+
+    /** Separate from the strings, because a cluster before version 5 rejects these batches, whose rows are then sent alone. */
+    private final SetBatcher<Row> collections;
+
     private final Cache<ByteString, Attempt> attempts = CacheBuilder.newBuilder()
             .concurrencyLevel(1)
             .maximumSize(REMEMBERED_KEYS)
@@ -66,8 +74,8 @@ public final class RowWriter implements Pump.Sink<Object> {
         this.table = table;
         this.ifAbsent = ifAbsent;
         this.resumed = resumed;
-        var neverExpiring = SetOptions.DEFAULT.neverExpiring();
-        strings = new SetBatcher((key, value) -> table.set(key, value, neverExpiring), table::multiSetNeverExpiring);
+        strings = new SetBatcher<>(this::writeAlone, this::writeTogether);
+        collections = new SetBatcher<>(this::writeAlone, this::writeTogether);
     }
 
     @Override
@@ -117,11 +125,34 @@ public final class RowWriter implements Pump.Sink<Object> {
      * key was kept, or because the key has expired since its first row.
      */
     public CompletionStage<Boolean> write(Row row) {
+        if (ifAbsent || row.offset() > 0) {
+            return writeAlone(row);
+        }
+        return (row.isString() ? strings : collections).set(row, row.bytes()).thenApply(written -> true);
+    }
+
+    private CompletionStage<List<WriteOutcome>> writeTogether(List<Row> rows) {
+        return table.multiSetEntries(rows.stream().map(RowWriter::entryOf).toList());
+    }
+
+    private static KeyValue entryOf(Row row) {
+        var entry = KeyValue.newBuilder()
+                .setKey(row.key())
+                .setTimeToLiveMillis(row.remainingMillis().orElse(0));
+        if (row.isString()) {
+            return entry.setValue(row.value()).build();
+        }
+        var collection = CollectionValue.newBuilder().setType(row.type());
+        row.elements()
+                .forEach(element ->
+                        collection.addElements(CollectionElement.newBuilder().addAllItems(element.items())));
+        return entry.setCollection(collection).build();
+    }
+
+    private CompletionStage<Boolean> writeAlone(Row row) {
         long millis = row.remainingMillis().orElse(0);
         if (row.isString() && row.value().size() > MAX_VALUE_BYTES) {
             return tooLarge(row.value().size());
-        } else if (row.isString() && millis == 0 && !ifAbsent) {
-            return strings.set(row.key(), row.value()).thenApply(written -> true);
         } else if (row.isString()) {
             var options = millis == 0
                     ? SetOptions.DEFAULT.neverExpiring()

@@ -1,15 +1,12 @@
 package io.aitta.transfer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.WriteOutcome;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -17,8 +14,10 @@ import org.jspecify.annotations.Nullable;
  * Combines the writes of a bulk load into MultiSet requests, which cost client and node less than a request for each
  * key. As in Nagle's algorithm, a batch is sent when it is full, or when no other is in flight. So no write waits for a
  * timer or a flush. The caller limits the writes in flight, and has at most one for each key. Thread-safe.
+ *
+ * @param <E> an entry: a key with its value
  */
-public final class SetBatcher {
+public final class SetBatcher<E> {
     private static final int MAX_ENTRIES = 256;
 
     /**
@@ -27,13 +26,13 @@ public final class SetBatcher {
      */
     private static final int MAX_BYTES = 240 << 10;
 
-    private record Write(ByteString key, ByteString value, CompletableFuture<Void> result) {}
+    private record Write<E>(E entry, CompletableFuture<Void> result) {}
 
-    private final BiFunction<ByteString, ByteString, CompletionStage<?>> set;
-    private final Function<List<Map.Entry<ByteString, ByteString>>, CompletionStage<List<WriteOutcome>>> multiSet;
+    private final Function<E, CompletionStage<?>> set;
+    private final Function<List<E>, CompletionStage<List<WriteOutcome>>> multiSet;
 
     @GuardedBy("this")
-    private List<Write> collected = new ArrayList<>();
+    private List<Write<E>> collected = new ArrayList<>();
 
     @GuardedBy("this")
     private long collectedBytes;
@@ -43,8 +42,7 @@ public final class SetBatcher {
 
     /** @param multiSet must have the same effect on each key as {@code set} */
     public SetBatcher(
-            BiFunction<ByteString, ByteString, CompletionStage<?>> set,
-            Function<List<Map.Entry<ByteString, ByteString>>, CompletionStage<List<WriteOutcome>>> multiSet) {
+            Function<E, CompletionStage<?>> set, Function<List<E>, CompletionStage<List<WriteOutcome>>> multiSet) {
         this.set = set;
         this.multiSet = multiSet;
     }
@@ -53,18 +51,17 @@ public final class SetBatcher {
      * Writes a key, alone or as part of a batch. If that key fails, the stage fails with the key's own
      * {@link AittaException}.
      */
-    public CompletionStage<?> set(ByteString key, ByteString value) {
-        long bytes = (long) key.size() + value.size();
+    public CompletionStage<?> set(E entry, long bytes) {
         if (bytes > MAX_BYTES / 2) {
-            return set.apply(key, value);
+            return set.apply(entry);
         }
-        var write = new Write(key, value, new CompletableFuture<>());
+        var write = new Write<>(entry, new CompletableFuture<>());
         send(add(write, bytes));
         return write.result;
     }
 
     /** Returns the batch to send now, which may be empty. */
-    private synchronized List<Write> add(Write write, long bytes) {
+    private synchronized List<Write<E>> add(Write<E> write, long bytes) {
         collected.add(write);
         collectedBytes += bytes;
         boolean isFull = collected.size() == MAX_ENTRIES || collectedBytes >= MAX_BYTES;
@@ -72,12 +69,12 @@ public final class SetBatcher {
     }
 
     /** Returns the batch to send now, which may be empty. */
-    private synchronized List<Write> batchCompleted() {
+    private synchronized List<Write<E>> batchCompleted() {
         return --batchesInFlight == 0 && !collected.isEmpty() ? takeBatch() : List.of();
     }
 
     @GuardedBy("this")
-    private List<Write> takeBatch() {
+    private List<Write<E>> takeBatch() {
         var batch = collected;
         collected = new ArrayList<>();
         collectedBytes = 0;
@@ -85,21 +82,21 @@ public final class SetBatcher {
         return batch;
     }
 
-    private void send(List<Write> batch) {
+    private void send(List<Write<E>> batch) {
         if (!batch.isEmpty()) {
             var sent = batch.size() == 1 ? sendAlone(batch.get(0)) : sendTogether(batch);
             sent.whenComplete((done, failure) -> send(batchCompleted()));
         }
     }
 
-    private CompletionStage<?> sendAlone(Write write) {
+    private CompletionStage<?> sendAlone(Write<E> write) {
         return CompletableFuture.completedStage(write)
-                .thenCompose(one -> set.apply(one.key, one.value))
+                .thenCompose(one -> set.apply(one.entry))
                 .whenComplete((done, failure) -> complete(write, failure));
     }
 
-    private CompletionStage<?> sendTogether(List<Write> batch) {
-        var entries = batch.stream().map(one -> Map.entry(one.key, one.value)).toList();
+    private CompletionStage<?> sendTogether(List<Write<E>> batch) {
+        var entries = batch.stream().map(Write::entry).toList();
         return CompletableFuture.completedStage(entries).thenCompose(multiSet).whenComplete((outcomes, failure) -> {
             for (int i = 0; i < batch.size(); i++) {
                 if (failure == null) {
@@ -120,7 +117,7 @@ public final class SetBatcher {
     }
 
     /** @param failure null if the key was written */
-    private static void complete(Write write, @Nullable Throwable failure) {
+    private static void complete(Write<?> write, @Nullable Throwable failure) {
         if (failure == null) {
             write.result.complete(null);
         } else {

@@ -3,7 +3,6 @@ package io.aitta.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -22,7 +21,7 @@ class SetBatcherTest {
     private final List<CompletableFuture<List<WriteOutcome>>> multiSets = new ArrayList<>();
     private final List<Integer> batchSizes = new ArrayList<>();
 
-    private final SetBatcher batcher = new SetBatcher((key, value) -> pending(sets), entries -> {
+    private final SetBatcher<String> batcher = new SetBatcher<>(key -> pending(sets), entries -> {
         batchSizes.add(entries.size());
         return pending(multiSets);
     });
@@ -33,7 +32,7 @@ class SetBatcherTest {
     }
 
     private CompletableFuture<?> set(String key) {
-        return batcher.set(ByteString.copyFromUtf8(key), ByteString.EMPTY).toCompletableFuture();
+        return batcher.set(key, key.length()).toCompletableFuture();
     }
 
     private static AittaException errorOf(CompletableFuture<?> write) {

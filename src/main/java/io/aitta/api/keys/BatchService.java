@@ -67,7 +67,9 @@ public record BatchService(
             KeyValue entry = request.getEntries(i);
             checks.key(entry.getKey(), "entries[" + i + "].key", table);
             checks.value(entry.getValue(), "entries[" + i + "].value", table);
-            total += entry.getKey().size() + entry.getValue().size();
+            total += entry.getKey().size()
+                    + entry.getValue().size()
+                    + entry.getCollection().getSerializedSize();
         }
         checks.total(total);
         // Write only the last entry for each key. Otherwise an earlier entry could be rejected, and then overwrite the
@@ -84,15 +86,7 @@ public record BatchService(
                 continue;
             }
             places.put(entry.getKey(), places.size());
-            long timeToLive =
-                    entry.hasTimeToLiveMillis() ? entry.getTimeToLiveMillis() : table.defaultTimeToLiveMillis();
-            writes.add(table.write(
-                    entry.getKey(),
-                    Operations.set(
-                            entry.getKey(),
-                            entry.getValue(),
-                            timeToLive,
-                            RequestValidator.stamp(request.getHeader(), i))));
+            writes.add(table.write(entry.getKey(), operation(request, i, table)));
         }
         return partitions
                 .writeAll(call.inOrder(writes), checks.acknowledgement(request.getHeader()), call.deadlineNanos())
@@ -105,6 +99,17 @@ public record BatchService(
                     }
                     return response.build();
                 });
+    }
+
+    private byte[] operation(MultiSetRequest request, int index, TableRoutes table) {
+        KeyValue entry = request.getEntries(index);
+        long timeToLive = entry.hasTimeToLiveMillis() ? entry.getTimeToLiveMillis() : table.defaultTimeToLiveMillis();
+        var stamp = RequestValidator.stamp(request.getHeader(), index);
+        if (!entry.hasCollection()) {
+            return Operations.set(entry.getKey(), entry.getValue(), timeToLive, stamp);
+        }
+        var command = CollectionEntries.operation(entry, index, timeToLive, table.redisSettings(checks.limits()));
+        return checks.requireFits(Operations.encode(command, stamp));
     }
 
     public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request, Call call) {
@@ -137,7 +142,9 @@ public record BatchService(
 
     private static KeyWrite written(WriteReply reply, Call call) {
         try {
-            long version = outcome(reply, call).getSet().getVersion();
+            var outcome = outcome(reply, call);
+            CollectionEntries.requireSuccess(outcome);
+            long version = outcome.getSet().getVersion();
             return KeyWrite.newBuilder().setVersion(version).build();
         } catch (RuntimeException failure) {
             return KeyWrite.newBuilder()

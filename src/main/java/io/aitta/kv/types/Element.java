@@ -84,6 +84,10 @@ public record Element(List<ByteString> items) {
 
     /** The approximate size of this element in a message, in bytes. */
     public long bytes() {
-        return items.stream().mapToLong(item -> item.size() + ITEM_OVERHEAD).sum();
+        long bytes = 0;
+        for (ByteString item : items) {
+            bytes += item.size() + ITEM_OVERHEAD;
+        }
+        return bytes;
     }
 }

@@ -13,6 +13,8 @@
  *   restore           BackupRows    -&gt; RestoreTarget
  * </pre>
  *
+ * <p>{@link io.aitta.transfer.RdbWriter} writes RDB files, and needs no pump.
+ *
  * <p>The tools that follow a table, the continuous backup and the export to Redis, read its binlogs with a
  * {@link io.aitta.transfer.BinlogCursor}. {@link io.aitta.kv.space.Turns} says where they may stop without dividing a
  * transaction across partitions.

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.backup.BackupCreator;
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupFile;
+import io.aitta.backup.BackupProgress;
 import io.aitta.backup.BackupRepository;
 import io.aitta.backup.BackupSource;
 import io.aitta.backup.Manifest;
@@ -11,13 +12,17 @@ import io.aitta.backup.Manifest.Scope;
 import io.aitta.kv.space.Turns;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.Pump;
+import io.aitta.transfer.Row;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 
 /**
@@ -74,7 +79,7 @@ public final class RowsAtCut implements Pump.Source<Object> {
                 throw new BackupException("it was deleted, and a new copy would be of a later time. Start the export"
                         + " again with --overwrite, and without --resume");
             }
-            Manifest backup = existing.isPresent() ? existing.get() : copy(repository, pump);
+            Manifest backup = existing.isPresent() ? existing.get() : copy(repository, progress -> pump.checkStopped());
             var stored = backup.tables().get(0);
             while (done < stored.files().size()) {
                 write(
@@ -87,19 +92,50 @@ public final class RowsAtCut implements Pump.Source<Object> {
         }
     }
 
-    private Manifest copy(BackupRepository repository, Pump<Object> pump) throws IOException {
-        return new BackupCreator(repository, source, Scope.of(table), progress -> pump.checkStopped(), warnings)
-                .run(true);
+    /** Makes or completes the copy, for {@link #forEach}. The listener may throw to abort that. */
+    public Manifest copy(Consumer<BackupProgress.State> listener) throws IOException {
+        Files.createDirectories(directory);
+        try (var repository = BackupRepository.in(directory)) {
+            var existing = repository.catalog().manifests().stream().findFirst();
+            return existing.isPresent() ? existing.get() : copy(repository, listener);
+        }
+    }
+
+    private Manifest copy(BackupRepository repository, Consumer<BackupProgress.State> listener) throws IOException {
+        return new BackupCreator(repository, source, Scope.of(table), listener, warnings).run(true);
+    }
+
+    /**
+     * Passes on the rows of the copy with the expiry times of their keys, which may have passed.
+     *
+     * @param progress gets numbers that add up to {@link Manifest#bytes}
+     */
+    public void forEach(Manifest copy, LongConsumer progress, BiConsumer<Row, OptionalLong> receiver)
+            throws IOException {
+        try (var repository = BackupRepository.in(directory)) {
+            var stored = copy.tables().get(0);
+            for (var file : stored.files()) {
+                rowsOf(repository, new BackupFile(copy.directory(), stored, file), progress)
+                        .forEach((key, row) -> {
+                            if (isWanted.test(key.name())) {
+                                receiver.accept(row, key.expiresAtMillis());
+                            }
+                        });
+            }
+        }
+    }
+
+    private BackupRows rowsOf(BackupRepository repository, BackupFile file, LongConsumer progress) {
+        var part = new ChangeReplay.Part(
+                file.file().slots(), Optional.of(file), Optional.empty(), ChangeReplay.Part.ALL_CHANGES);
+        return new BackupRows(new ChangeReplay(repository.storage(), directory, part, progress)::run);
     }
 
     private void write(BackupRepository repository, BackupFile file, Pump<Object> pump) throws IOException {
-        var part = new ChangeReplay.Part(
-                file.file().slots(), Optional.of(file), Optional.empty(), ChangeReplay.Part.ALL_CHANGES);
         long startMillis = source.now().toEpochMilli();
         long startNanos = source.nanoTime();
-        var replay = new ChangeReplay(repository.storage(), directory, part, bytes -> pump.checkStopped());
+        var rows = rowsOf(repository, file, bytes -> pump.checkStopped());
         // The time is read once for each key, so that a collection cannot expire between two of its rows.
-        var rows = new BackupRows(replay::run);
         var current = new Object() {
             ByteString key = ByteString.EMPTY;
             long nowMillis;

@@ -17,6 +17,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
+import io.aitta.common.KeyHash;
 import io.aitta.config.Directories;
 import io.aitta.kv.space.Turns;
 import io.aitta.proto.v1.ErrorReason;
@@ -41,6 +42,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -62,6 +64,8 @@ import picocli.CommandLine.Option;
                     + "--tag and --consistency eventual do without that.",
             "FILE.progress records the progress, and --resume continues from there after an "
                     + "interruption. Until the export is complete, its last row is cut off, so 'import' rejects it.",
+            "A FILE named *.rdb is one that Redis and Valkey load. It has the databases 0 to 15, or with --table that "
+                    + "table as database 0. It is made from a copy in FILE.aitta-copy, and appears only when complete.",
             "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types into that database "
                     + "of Redis or Valkey (default: 0), which must be empty. The password can also be in "
                     + "REDISCLI_AUTH. Until the export is complete, the key aitta:export there records the progress. In the "
@@ -71,12 +75,13 @@ import picocli.CommandLine.Option;
                     + "compares all keys, and fails if any differ. See docs/operating/migration.md."
         },
         footerHeading = "JSON: {\"rows\",\"bytes\",\"complete\"}; with - only the rows are printed; with --verify "
-                + "{\"keys\",\"different\",\"changing\"}",
+                + "{\"keys\",\"different\",\"changing\"}; for RDB also \"failed\" and \"version\"",
         footer = {
             "  aitta export backup.jsonl",
             "  aitta export backup.jsonl --resume",
             "  aitta -t users export users.csv --prefix user:",
             "  aitta export - --format csv | gzip > backup.csv.gz",
+            "  aitta export dump.rdb --target valkey",
             "  aitta export redis://10.0.0.5:6379 --follow",
             "  aitta export redis://10.0.0.5:6379 --verify",
             "  aitta export redis://10.0.0.5:6379 --finish"
@@ -117,11 +122,17 @@ final class ExportCommand extends CliCommand {
     @Mixin
     private ReadMixin reads;
 
+    @Mixin
+    private RdbExportMixin rdb;
+
     @Override
     public Integer call() {
         verify.check(transfer.isRedis(), finish);
         if (repair && (!(follow || finish) || verify.isSkipped())) {
             throw CommandException.badInput("--repair needs --follow or --finish, and no --skip-verify");
+        }
+        if (!transfer.isRdb()) {
+            reject(RdbExportMixin.OPTIONS, " is only for an RDB file");
         }
         if (transfer.isRedis()) {
             return new ToRedis().run();
@@ -129,34 +140,62 @@ final class ExportCommand extends CliCommand {
         if (follow || finish) {
             throw CommandException.badInput("--follow and --finish need a redis:// or rediss:// URL, not a file");
         }
-        RowFormat format = transfer.format();
-        boolean resume = transfer.resume();
-        requireNoIndexes();
-        try (ExportFile file = open(format, resume)) {
-            return file == null ? nothingToResume() : run(file);
+        try {
+            return transfer.isRdb() ? toRdb() : toRows();
         } catch (IOException e) {
             throw CommandException.badInput(
                     "file " + Text.quote(transfer.name()) + " cannot be written: " + ValueFiles.describe(e));
         }
     }
 
+    private void reject(List<String> options, String reason) {
+        for (String option : options) {
+            if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
+                throw CommandException.badInput(option + reason);
+            }
+        }
+    }
+
+    private int toRows() throws IOException {
+        RowFormat format = transfer.format();
+        boolean resume = transfer.resume();
+        requireNoIndexes(settings().table());
+        try (ExportFile file = open(format, resume)) {
+            return file == null ? nothingToResume() : run(file);
+        }
+    }
+
+    private int toRdb() throws IOException {
+        reject(
+                List.of("--consistency", "--max-staleness"),
+                " is not for an RDB file, which is read from the primaries");
+        var start = Values.utf8(prefix == null ? "" : prefix);
+        var wantedTag = Optional.ofNullable(tag).map(Values::utf8);
+        Predicate<ByteString> hasTag = key -> wantedTag.isEmpty()
+                || KeyHash.tagOf(key.toByteArray()).map(ByteString::copyFrom).equals(wantedTag);
+        var plan = rdb.plan(transfer, hasTag.and(key -> key.startsWith(start)), overwrite);
+        plan.databases().values().forEach(table -> requireNoIndexes(table.getName()));
+        return rdb.run(plan, progress);
+    }
+
     /** Whether the table may have search indexes, and the user has not left them out. */
-    private boolean needsIndexes() {
+    private boolean needsIndexes(String name) {
         if (transfer.skipsIndexes()) {
             return false;
         }
         var topology = TransferMixin.topologyOf(this);
         return topology.getTablesList().stream()
-                .anyMatch(table -> table.getName().equals(settings().table()) && table.getPartitions() == 1);
+                .anyMatch(table -> table.getName().equals(name) && table.getPartitions() == 1);
     }
 
     /** A file has only keys. That is also all that --prefix and --tag ask for. */
-    private void requireNoIndexes() {
+    private void requireNoIndexes(String name) {
+        var table = client().table(name).withDeadline(settings().timeout());
         if (prefix == null
                 && tag == null
-                && needsIndexes()
-                && reads.applyTo(table()).execute("FT._LIST").await().getElementsCount() > 0) {
-            throw CommandException.rejected("table " + Text.quote(settings().table()) + " has search indexes, which a"
+                && needsIndexes(name)
+                && reads.applyTo(table).execute("FT._LIST").await().getElementsCount() > 0) {
+            throw CommandException.rejected("table " + Text.quote(name) + " has search indexes, which a"
                     + " file cannot hold. 'aitta backup create' includes them. To export only the keys, add"
                     + " --skip-indexes; the Redis command FT._DEFINITIONS lists the commands that create the indexes");
         }
@@ -313,12 +352,9 @@ final class ExportCommand extends CliCommand {
     @SuppressWarnings("try")
     private final class ToRedis implements RedisExporter.Listener {
         int run() {
-            for (String option : List.of("--prefix", "--tag", "--overwrite", "--format", "--consistency")) {
-                if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
-                    throw CommandException.badInput(
-                            option + " is for files; an export to Redis copies a whole table into an empty database");
-                }
-            }
+            reject(
+                    List.of("--prefix", "--tag", "--overwrite", "--format", "--consistency"),
+                    " is for files; an export to Redis copies a whole table into an empty database");
             var address = transfer.redisAddress(io().environment());
             var mode = finish ? Mode.FINISH : follow ? Mode.FOLLOW : Mode.COPY;
             var check = repair ? Check.REPAIR : verify.isSkipped() ? Check.SKIP : Check.COMPARE;
@@ -352,7 +388,7 @@ final class ExportCommand extends CliCommand {
 
         /** The commands that create the search indexes to export. */
         private List<List<String>> indexes() {
-            return needsIndexes() ? IndexDefinitions.read(table()) : List.of();
+            return needsIndexes(settings().table()) ? IndexDefinitions.read(table()) : List.of();
         }
 
         private int report(RedisExporter.Result end, Mode mode) {

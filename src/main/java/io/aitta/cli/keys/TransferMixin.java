@@ -10,6 +10,7 @@ import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.redis.RedisAddress;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -31,8 +32,8 @@ final class TransferMixin {
     @Option(
             names = "--format",
             paramLabel = "F",
-            description = "jsonl (a JSON object in each line) or csv (RFC 4180, with a header line). The default "
-                    + "follows from the name of the file: .jsonl, .ndjson, .json or .csv.")
+            description = "jsonl (a JSON object in each line), csv (RFC 4180, with a header line) or rdb. The default "
+                    + "follows from the name of the file: .jsonl, .ndjson, .json, .csv or .rdb.")
     private @Nullable String format;
 
     @Option(names = "--resume", description = "Continue the same command after it was interrupted.")
@@ -62,6 +63,10 @@ final class TransferMixin {
         } catch (IllegalArgumentException e) {
             throw CommandException.badInput(e.getMessage());
         }
+    }
+
+    boolean isRdb() {
+        return !isRedis() && (format == null ? file.toLowerCase(Locale.ROOT).endsWith(".rdb") : format.equals("rdb"));
     }
 
     boolean skipsIndexes() {
@@ -114,10 +119,11 @@ final class TransferMixin {
         String name = format;
         if (name != null) {
             return RowFormat.named(name)
-                    .orElseThrow(() -> CommandException.badInput("--format is jsonl or csv, not " + Text.quote(name)));
+                    .orElseThrow(
+                            () -> CommandException.badInput("--format is jsonl, csv or rdb, not " + Text.quote(name)));
         }
         return RowFormat.ofFile(file)
-                .orElseThrow(() -> CommandException.badInput("the name " + Text.quote(file)
-                        + " does not show the format; add --format jsonl or --format csv"));
+                .orElseThrow(() -> CommandException.badInput(
+                        "the name " + Text.quote(file) + " does not show the format; add --format jsonl, csv or rdb"));
     }
 }

@@ -9,7 +9,6 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
@@ -24,11 +23,11 @@ public record Rdb(ValueType type, List<Element> elements) {
     /** The newest servers whose encodings this class can read, as text for error messages. */
     public static final String NEWEST_SERVERS = "Redis 8.8 and Valkey 9.1";
 
-    private static final int STRING = 0;
-    private static final int LIST = 1;
-    private static final int SET = 2;
-    private static final int HASH = 4;
-    private static final int ZSET = 5;
+    static final int STRING = 0;
+    static final int LIST = 1;
+    static final int SET = 2;
+    static final int HASH = 4;
+    static final int ZSET = 5;
     private static final int SET_INTSET = 11;
     private static final int ZSET_ZIPLIST = 12;
     private static final int HASH_ZIPLIST = 13;
@@ -39,21 +38,14 @@ public record Rdb(ValueType type, List<Element> elements) {
     private static final int SET_LISTPACK = 20;
 
     // Hashes in which fields expire.
-    private static final int EXPIRING_HASH_OF_VALKEY = 22;
-    private static final int EXPIRING_HASH = 24;
+    static final int EXPIRING_HASH_OF_VALKEY = 22;
+    static final int EXPIRING_HASH = 24;
     private static final int EXPIRING_HASH_LISTPACK = 25;
 
     /** Marks a quicklist node that holds one large item instead of a listpack. */
     private static final int PLAIN_NODE = 1;
 
-    private static final int VERSION_OF_REDIS_5 = 9;
-    private static final int VERSION_OF_REDIS_7 = 10;
-    private static final int VERSION_OF_REDIS_7_4 = 12;
-    private static final int VERSION_OF_REDIS_8_8 = 14;
     private static final int FOOTER_BYTES = Short.BYTES + Long.BYTES;
-
-    /** CRC-64/Jones, reflected. */
-    private static final long POLYNOMIAL = 0x95ac9329ac4bc9b5L;
 
     public static boolean hasValidChecksum(ByteString payload) {
         int end = payload.size() - Long.BYTES;
@@ -148,62 +140,15 @@ public record Rdb(ValueType type, List<Element> elements) {
 
     public ByteString encode() {
         var out = new RdbOutput();
-        int version = VERSION_OF_REDIS_5;
-        switch (type) {
-            case VALUE_TYPE_STREAM -> {
-                boolean needsRedis8 = elements.stream().anyMatch(StreamElements::needsRedis8);
-                RdbStreams.write(out, elements, needsRedis8 ? RdbStreams.REDIS_8_8 : RdbStreams.REDIS_7);
-                version = needsRedis8 ? VERSION_OF_REDIS_8_8 : VERSION_OF_REDIS_7;
-            }
-            case VALUE_TYPE_ARRAY -> {
-                RdbArrays.write(out, elements);
-                version = VERSION_OF_REDIS_8_8;
-            }
-            case VALUE_TYPE_JSON -> RdbJson.write(out, elements.get(0).get(0));
-            case VALUE_TYPE_LIST -> writeStrings(out.oneByte(LIST));
-            case VALUE_TYPE_SET -> writeStrings(out.oneByte(SET));
-            case VALUE_TYPE_HASH -> version = writeHash(out);
-            case VALUE_TYPE_SORTED_SET ->
-                out.oneByte(ZSET).each(elements, member -> out.string(member.get(0))
-                        .littleEndian(Double.doubleToLongBits(member.score()), Long.BYTES));
-            default -> out.oneByte(STRING).string(elements.get(0).get(0));
-        }
-        out.littleEndian(version, Short.BYTES);
+        var encoder = RdbEncoder.of(type, RdbEncoder.Dialect.REDIS_7, Section::inMemory);
+        elements.forEach(encoder::add);
+        encoder.writeTo(out.oneByte(encoder.encoding()));
+        out.littleEndian(encoder.version().number(), Short.BYTES);
         return out.littleEndian(crc(out.written()), Long.BYTES).written();
     }
 
-    /** Writes a hash, and returns the lowest RDB version that has the encoding which was used. */
-    private int writeHash(RdbOutput out) {
-        var first = elements.stream()
-                .mapToLong(Element::expiresAtMillis)
-                .filter(millis -> millis != 0)
-                .min();
-        if (first.isEmpty()) {
-            writeStrings(out.oneByte(HASH));
-            return VERSION_OF_REDIS_5;
-        }
-        out.oneByte(EXPIRING_HASH).littleEndian(first.getAsLong(), Long.BYTES).each(elements, field -> {
-            long millis = field.expiresAtMillis();
-            out.length(millis == 0 ? 0 : millis - first.getAsLong() + 1)
-                    .string(field.get(0))
-                    .string(field.get(1));
-        });
-        return VERSION_OF_REDIS_7_4;
-    }
-
-    private void writeStrings(RdbOutput out) {
-        out.each(elements, element -> element.items().forEach(out::string));
-    }
-
     static long crc(ByteString bytes) {
-        long crc = 0;
-        for (byte next : bytes.toByteArray()) {
-            crc ^= next & 0xff;
-            for (int bit = 0; bit < Byte.SIZE; bit++) {
-                crc = crc >>> 1 ^ POLYNOMIAL & -(crc & 1);
-            }
-        }
-        return crc;
+        return Crc64.update(0, bytes);
     }
 
     /** The payload may be valid, but its value does not fit into one write. */

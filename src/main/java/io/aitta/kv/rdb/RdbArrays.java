@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.types.ArrayValue;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Scores;
-import java.util.List;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
@@ -52,14 +51,12 @@ final class RdbArrays {
         return text.contains(".") || text.contains("e") ? text : text + ".0";
     }
 
-    static void write(RdbOutput out, List<Element> elements) {
-        var values = elements.stream().filter(ArrayValue::isValue).toList();
-        out.oneByte(ENCODING).length(values.size());
-        if (values.size() == elements.size()) {
+    static void write(RdbOutput out, Section values, long nextIndex) {
+        out.length(values.size());
+        if (nextIndex == 0) {
             out.length(0);
         } else {
-            out.length(1)
-                    .length(Long.parseUnsignedLong(elements.get(values.size()).text(1)) - 1);
+            out.length(1).length(nextIndex - 1);
         }
         values.forEach(value ->
                 out.length(Long.parseUnsignedLong(value.text(0))).length(STRING).string(value.get(1)));

@@ -168,17 +168,27 @@ final class RdbInput {
         for (int first = in.unsignedByte(); first != END; first = in.unsignedByte()) {
             long start = in.position - 1;
             items.add(charge(in.listpackItem(first)));
-            in.take(backLengthBytes((int) (in.position - start)));
+            int size = (int) (in.position - start);
+            boolean isPadded = in.unsignedByte() == 0 && mayBePadded(size);
+            in.take(backLengthBytes(size) - (isPadded ? 0L : 1L));
         }
         return items;
     }
 
     /**
      * The size of the back length with which each item of a listpack ends. The back length encodes the item's size in 7
-     * bits per byte. The thresholds are the ones that Redis uses.
+     * bits per byte.
      */
     static int backLengthBytes(int size) {
-        return size <= 127 ? 1 : size < 16_383 ? 2 : size < 2_097_151 ? 3 : 4;
+        return size <= 127 ? 1 : size <= 16_383 ? 2 : size <= 2_097_151 ? 3 : 4;
+    }
+
+    /**
+     * Whether Redis 7 puts a zero byte before the back length of an item of this size. Redis 8.8 and Valkey 9.1 do not, and
+     * each server reads only its own form.
+     */
+    static boolean mayBePadded(int size) {
+        return size == 16_383 || size == 2_097_151;
     }
 
     /** Reads an item of a listpack. The number of leading one bits in its first byte chooses the encoding. */

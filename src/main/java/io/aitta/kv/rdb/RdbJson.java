@@ -69,7 +69,7 @@ final class RdbJson {
 
     /** Writes the encoding that every Redis 8 reads. */
     static void write(RdbOutput out, ByteString text) {
-        out.oneByte(MODULE_VALUE).length(TEXT).length(STRING_ITEM).string(text).length(END_ITEM);
+        out.length(TEXT).length(STRING_ITEM).string(text).length(END_ITEM);
     }
 
     private static ByteString textOf(ByteString cbor, RdbInput budget) {

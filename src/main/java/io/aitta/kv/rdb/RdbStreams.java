@@ -3,19 +3,17 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 import static io.aitta.kv.stream.StreamElements.NO_IDEMPOTENCY;
 
-import com.google.common.collect.Multimaps;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.types.Element;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Reads and writes a stream in RDB format: nodes of entries, then counters, then consumer groups. A node is a listpack.
+ * Reads a stream in RDB format: nodes of entries, then counters, then consumer groups. A node is a listpack.
  * Its entries store their ids relative to the node's master id, and may share the field names of the node's master
  * entry.
  */
@@ -32,7 +30,7 @@ final class RdbStreams {
     static final int REDIS_8_8 = 27;
 
     private static final int DELETED = 1;
-    private static final int SAME_FIELDS = 2;
+    static final int SAME_FIELDS = 2;
 
     private RdbStreams() {}
 
@@ -152,85 +150,5 @@ final class RdbStreams {
 
     private static String id(long millis, long sequence) {
         return new StreamId(millis, sequence).toString();
-    }
-
-    /** @param encoding {@link #REDIS_7} or {@link #REDIS_8_8} */
-    static void write(RdbOutput out, List<Element> elements, int encoding) {
-        var kinds = Multimaps.index(elements, element -> element.text(0));
-        var entries = kinds.get("entry");
-        var state = kinds.get("state").get(0);
-        out.oneByte(encoding).each(entries, entry -> writeNode(out, entry));
-        out.length(entries.size());
-        writeId(out, state.text(1));
-        writeId(out, entries.isEmpty() ? id(0, 0) : entries.get(0).text(1));
-        writeId(out, state.text(3)).length(state.number(2));
-        var consumers = Multimaps.index(kinds.get("consumer"), consumer -> consumer.get(1));
-        var pending = Multimaps.index(kinds.get("pending"), entry -> entry.get(1));
-        var released = Multimaps.index(kinds.get("released"), entry -> entry.get(1));
-        out.each(kinds.get("group"), group -> {
-            var name = group.get(1);
-            writeId(out.string(name), group.text(2)).length(group.number(3));
-            writeDeliveries(out, pending.get(name), released.get(name));
-            writeConsumers(out, consumers.get(name), pending.get(name), encoding);
-            if (encoding >= REDIS_8_8) {
-                out.each(
-                        released.get(name).stream()
-                                .sorted(Comparator.comparingLong(entry -> entry.number(4)))
-                                .toList(),
-                        entry -> out.raw(rawId(entry.text(2))));
-            }
-        });
-        if (encoding >= REDIS_8_6) {
-            writeIdempotentIds(
-                    out, kinds.get("idempotency").stream().findAny().orElse(NO_IDEMPOTENCY), kinds.get("idempotent"));
-        }
-    }
-
-    private static void writeIdempotentIds(RdbOutput out, Element settings, List<Element> ids) {
-        var byProducer = Multimaps.index(ids, id -> id.get(2));
-        out.length(settings.number(1)).length(settings.number(2));
-        out.each(byProducer.keySet().asList(), producer -> out.string(producer)
-                .each(byProducer.get(producer), id -> writeId(out.string(id.get(3)), id.text(1))));
-        out.length(settings.number(3)).length(settings.number(4));
-    }
-
-    /**
-     * Writes a node with a single entry. Its listpack has a master entry without fields, and then the entry: its flags,
-     * the offsets of its id from the master id (both 0), its fields, and its item count.
-     */
-    private static void writeNode(RdbOutput out, Element entry) {
-        var fields = entry.from(2);
-        var items = new ArrayList<Object>(List.of(1, 0, 0, 0, 0, 0, 0, fields.size() / 2));
-        items.addAll(fields);
-        items.add(fields.size() + 4);
-        out.string(rawId(entry.text(1))).listpack(items);
-    }
-
-    private static void writeDeliveries(RdbOutput out, List<Element> pending, List<Element> released) {
-        out.length(pending.size() + released.size());
-        pending.forEach(entry -> out.raw(rawId(entry.text(2)))
-                .littleEndian(entry.number(4), Long.BYTES)
-                .length(entry.number(5)));
-        released.forEach(entry ->
-                out.raw(rawId(entry.text(2))).littleEndian(0, Long.BYTES).length(entry.number(3)));
-    }
-
-    private static void writeConsumers(RdbOutput out, List<Element> consumers, List<Element> pending, int encoding) {
-        var owned = Multimaps.index(pending, entry -> entry.get(3));
-        out.each(consumers, consumer -> {
-            out.string(consumer.get(2)).littleEndian(consumer.number(3), Long.BYTES);
-            if (encoding >= REDIS_7_2) {
-                out.littleEndian(consumer.number(4), Long.BYTES);
-            }
-            out.each(owned.get(consumer.get(2)), entry -> out.raw(rawId(entry.text(2))));
-        });
-    }
-
-    private static RdbOutput writeId(RdbOutput out, String id) {
-        return out.length(StreamId.of(id).millis()).length(StreamId.of(id).sequence());
-    }
-
-    private static ByteString rawId(String id) {
-        return StreamId.of(id).encode();
     }
 }

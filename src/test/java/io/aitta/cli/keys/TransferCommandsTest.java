@@ -296,8 +296,8 @@ class TransferCommandsTest extends SingleNodeFixture {
 
     @Test
     void badInputIsNamed() throws Exception {
-        wrong("the name 'x.txt' does not show the format; add --format jsonl or --format csv", "export", "x.txt");
-        wrong("--format is jsonl or csv, not 'xml'", "import", "x", "--format", "xml");
+        wrong("the name 'x.txt' does not show the format; add --format jsonl, csv or rdb", "export", "x.txt");
+        wrong("--format is jsonl, csv or rdb, not 'xml'", "import", "x", "--format", "xml");
         wrong("there is no file '/no/such.csv' that can be read", "import", "/no/such.csv");
         wrong("--on-error is stop or skip, not 'wait'", "import", "x.csv", "--on-error", "wait");
         wrong("--resume needs a file", "export", "-", "--format", "csv", "--resume");

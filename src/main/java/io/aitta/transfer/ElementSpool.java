@@ -1,0 +1,153 @@
+package io.aitta.transfer;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.rdb.Section;
+import io.aitta.kv.types.Element;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * Holds the sections of one value, which may be larger than the heap. When their elements exceed a limit, each section
+ * appends its elements to a temporary file, as one block. Memory then has only the position of each block: 4 MB for a
+ * list of 1 TB. The sections throw {@link UncheckedIOException} if the file fails. Not thread-safe.
+ */
+final class ElementSpool implements AutoCloseable {
+    /** The size of a {@link Block} in memory, with its reference. */
+    private static final int BLOCK_HEAP_BYTES = 32;
+
+    private record Block(long position, int bytes) {}
+
+    private final FileChannel file;
+    private final long maxBufferedBytes;
+
+    /** The sections that have elements in memory. */
+    private final List<Spooled> buffering = new ArrayList<>();
+
+    private long bufferedBytes;
+    private long fileBytes;
+    private long blockCount;
+
+    /** @param maxBufferedBytes counted by {@link Element#bytes}. The smallest elements take seven times that in the heap */
+    ElementSpool(Path path, long maxBufferedBytes) throws IOException {
+        this.maxBufferedBytes = maxBufferedBytes;
+        file = FileChannel.open(
+                path,
+                StandardOpenOption.CREATE,
+                StandardOpenOption.READ,
+                StandardOpenOption.WRITE,
+                StandardOpenOption.DELETE_ON_CLOSE);
+    }
+
+    Section newSection() {
+        return new Spooled();
+    }
+
+    /** The memory that the positions of the blocks take. */
+    long indexBytes() {
+        return blockCount * BLOCK_HEAP_BYTES;
+    }
+
+    /** Frees the space of all sections, which must not be used again. */
+    void clear() throws IOException {
+        if (fileBytes > 0) {
+            file.truncate(0);
+        }
+        buffering.clear();
+        bufferedBytes = 0;
+        fileBytes = 0;
+        blockCount = 0;
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+
+    private Block write(List<Element> elements) throws IOException {
+        // Element.bytes() allows more for each item than the two numbers need.
+        var bytes = ByteBuffer.allocate(
+                Math.toIntExact(elements.stream().mapToLong(Element::bytes).sum()));
+        for (Element element : elements) {
+            bytes.putInt(element.items().size());
+            element.items().forEach(item -> item.copyTo(bytes.putInt(item.size())));
+        }
+        var block = new Block(fileBytes, bytes.flip().remaining());
+        while (bytes.hasRemaining()) {
+            fileBytes += file.write(bytes, fileBytes);
+        }
+        blockCount++;
+        return block;
+    }
+
+    private void read(Block block, Consumer<Element> receiver) throws IOException {
+        var bytes = ByteBuffer.allocate(block.bytes);
+        while (bytes.hasRemaining()) {
+            if (file.read(bytes, block.position + bytes.position()) < 0) {
+                throw new EOFException("the temporary file of the export is truncated");
+            }
+        }
+        bytes.flip();
+        while (bytes.hasRemaining()) {
+            var items = new ByteString[bytes.getInt()];
+            for (int i = 0; i < items.length; i++) {
+                items[i] = ByteString.copyFrom(bytes, bytes.getInt());
+            }
+            receiver.accept(new Element(List.of(items)));
+        }
+    }
+
+    private final class Spooled implements Section {
+        private final List<Block> blocks = new ArrayList<>();
+        private List<Element> buffered = new ArrayList<>();
+        private long size;
+
+        @Override
+        public void add(Element element) {
+            if (buffered.isEmpty()) {
+                buffering.add(this);
+            }
+            buffered.add(element);
+            size++;
+            bufferedBytes += element.bytes();
+            if (bufferedBytes > maxBufferedBytes) {
+                buffering.forEach(Spooled::spill);
+                buffering.clear();
+                bufferedBytes = 0;
+            }
+        }
+
+        private void spill() {
+            try {
+                blocks.add(write(buffered));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            buffered = new ArrayList<>();
+        }
+
+        @Override
+        public long size() {
+            return size;
+        }
+
+        @Override
+        public void forEach(Consumer<Element> receiver) {
+            try {
+                for (Block block : blocks) {
+                    read(block, receiver);
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            buffered.forEach(receiver);
+        }
+    }
+}

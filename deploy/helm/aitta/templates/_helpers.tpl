@@ -139,7 +139,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
   volumes:
-    # No size limit, because a restore assembles a whole partition here.
+    # No size limit, because a restore sorts the log and the changed keys here.
     - {name: tmp, emptyDir: {}}
     {{- if $values.security.enabled }}
     - name: credentials

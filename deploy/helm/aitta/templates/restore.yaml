@@ -13,7 +13,7 @@ metadata:
     helm.sh/hook: post-install
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  # A second attempt would be rejected, because the tables are no longer empty.
+  # A second attempt would be rejected, because it would need --resume.
   backoffLimit: 0
   template:
     {{- include "aitta.jobPod" (dict "root" . "s3" true "command" (concat $command .Values.restore.extraArgs)) | nindent 4 }}

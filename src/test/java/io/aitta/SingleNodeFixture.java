@@ -6,6 +6,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.LoadRequest;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.testkit.AittaExtension;
@@ -32,6 +33,14 @@ public abstract class SingleNodeFixture {
     @BeforeEach
     final void resetNode() {
         var tables = aitta.client().admin().listTables(ListTablesRequest.getDefaultInstance());
+        for (var load : tables.getLoadsList()) {
+            aitta.client()
+                    .loads()
+                    .cancelLoad(LoadRequest.newBuilder()
+                            .setTable(load.getName())
+                            .setGeneration(load.getCreatedEpoch())
+                            .build());
+        }
         for (var table : tables.getTablesList()) {
             if (!Set.of("_meta", "default").contains(table.getName())) {
                 dropTable(table.getName());

@@ -13,11 +13,13 @@ import io.aitta.proto.v1.Event;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.zip.CRC32C;
+import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,6 +122,20 @@ public final class ChunkReader implements AutoCloseable {
             }
         }
         return bytes == expected.bytes() && Long.toHexString(crc.getValue()).equals(expected.crc32c());
+    }
+
+    /**
+     * Reads the rest of the file without decoding it, and compares the file's size and checksum with the manifest.
+     *
+     * @throws Corrupt if they differ
+     */
+    public void verifyRest(Segment expected) throws IOException {
+        at += in.transferTo(new CheckedOutputStream(OutputStream.nullOutputStream(), whole));
+        String crc = Long.toHexString(whole.getValue());
+        if (at != expected.bytes() || !crc.equals(expected.crc32c())) {
+            throw new Corrupt("'" + file + "' does not match the manifest: it has " + at + " bytes with the checksum "
+                    + crc + " instead of " + expected.bytes() + " with " + expected.crc32c());
+        }
     }
 
     /** The number of bytes of the file that were read so far. */

@@ -188,12 +188,6 @@ public record Manifest(
                     .isComplete();
         }
 
-        /** Returns a copy without the table's value size limit. */
-        public TableBackup withoutMaxValueBytes() {
-            var unlimited = options.toBuilder().setMaxValueBytes(0).build();
-            return new TableBackup(name, epoch, sharded, replicas, learners, unlimited, files, indexes);
-        }
-
         public long bytes() {
             return files.stream().mapToLong(PartitionFile::bytes).sum();
         }

@@ -3,13 +3,18 @@ package io.aitta.transfer;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.collect.Lists;
+import com.google.common.util.concurrent.Uninterruptibles;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Consistency;
+import io.aitta.common.Backoff;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import java.time.Duration;
 import java.util.List;
-import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.Optional;
+import java.util.function.DoubleConsumer;
 
 /**
  * Copies the search indexes of a table, which are not among its keys. An index is the command FT.CREATE that defines
@@ -17,6 +22,11 @@ import java.util.stream.Collectors;
  * {@link AittaException}.
  */
 public final class IndexDefinitions {
+
+    /** How long {@link #awaitBuilt} waits without any progress. */
+    private static final Duration STALL_TIME = Duration.ofMinutes(10);
+
+    private static final Backoff POLL_MILLIS = new Backoff(20, 1_000);
 
     private IndexDefinitions() {}
 
@@ -32,18 +42,74 @@ public final class IndexDefinitions {
                 .toList();
     }
 
-    /** Creates indexes and aliases, and replaces those that have the same name but another definition. Idempotent. */
-    public static void write(AittaTable table, List<List<String>> commands) {
-        var names = commands.stream().map(command -> command.get(1)).collect(Collectors.toSet());
-        var wanted = Set.copyOf(commands);
-        // Aliases come first, because dropping an index deletes its aliases.
-        for (var old : Lists.reverse(read(table))) {
-            if (names.contains(old.get(1)) && !wanted.contains(old)) {
-                run(table, List.of(isIndex(old) ? "FT.DROPINDEX" : "FT.ALIASDEL", old.get(1)));
+    /**
+     * Waits until the table's primary has built the indexes that these commands have created, so that queries work.
+     *
+     * @param progress receives the share that is built, from 0 to 1, after each poll. It may throw to abort
+     * @throws AittaException.Unavailable if a build makes no progress for 10 minutes
+     */
+    public static void awaitBuilt(AittaTable table, List<List<String>> commands, DoubleConsumer progress) {
+        var indexes = commands.stream()
+                .filter(IndexDefinitions::isIndex)
+                .map(command -> command.get(1))
+                .toList();
+        var last = new Build(0, 0);
+        long changedNanos = System.nanoTime();
+        for (int polls = 0; !indexes.isEmpty(); polls++) {
+            Build now = buildOf(table, indexes).orElse(last);
+            progress.accept(now.indexes() / indexes.size());
+            if (now.indexes() >= indexes.size()) {
+                return;
             }
+            if (!now.equals(last)) {
+                last = now;
+                changedNanos = System.nanoTime();
+            } else if (System.nanoTime() - changedNanos > STALL_TIME.toNanos()) {
+                throw new AittaException.Unavailable(
+                        ErrorReason.DEADLINE_EXCEEDED,
+                        "table '" + table.name()
+                                + "' has all its keys, but its search indexes have made no progress for "
+                                + STALL_TIME.toMinutes()
+                                + " minutes. Look for a full disk or a lost node with 'aitta check'; the build then continues by itself");
+            }
+            Uninterruptibles.sleepUninterruptibly(Duration.ofMillis(POLL_MILLIS.delay(polls)));
         }
-        var kept = Set.copyOf(read(table));
-        commands.stream().filter(command -> !kept.contains(command)).forEach(command -> run(table, command));
+    }
+
+    /** @param indexes the sum of the indexes' shares that are built */
+    private record Build(double indexes, long documents) {}
+
+    /** Empty if the table is unavailable. */
+    private static Optional<Build> buildOf(AittaTable table, List<String> indexes) {
+        double built = 0;
+        long documents = 0;
+        try {
+            for (String index : indexes) {
+                var info = table.withConsistency(Consistency.STRONG)
+                        .execute(bytesOf(List.of("FT.INFO", index)))
+                        .await();
+                // An index that is built may still be "indexing", as long as clients write.
+                built += valueIn(info, "indexing").getInteger() == 0
+                        ? 1
+                        : Double.parseDouble(
+                                valueIn(info, "percent_indexed").getText().toStringUtf8());
+                documents += valueIn(info, "num_docs").getInteger();
+            }
+        } catch (AittaException failure) {
+            if (failure.retryAfter().isEmpty()) {
+                throw failure;
+            }
+            return Optional.empty();
+        }
+        return Optional.of(new Build(built, documents));
+    }
+
+    private static RedisReply valueIn(RedisReply map, String name) {
+        return Lists.partition(map.getElementsList(), 2).stream()
+                .filter(pair -> pair.get(0).getText().toStringUtf8().equals(name))
+                .findFirst()
+                .orElseThrow()
+                .get(1);
     }
 
     public static boolean isIndex(List<String> command) {
@@ -54,9 +120,5 @@ public final class IndexDefinitions {
         return command.stream()
                 .map(word -> ByteString.copyFrom(word, ISO_8859_1))
                 .toList();
-    }
-
-    private static void run(AittaTable table, List<String> command) {
-        table.execute(bytesOf(command)).await();
     }
 }

@@ -58,11 +58,6 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         return bytes;
     }
 
-    /** The size of the string, or of the largest name or value of an element. */
-    public int largestItemBytes() {
-        return items().mapToInt(ByteString::size).max().orElse(0);
-    }
-
     private Stream<ByteString> items() {
         return elements.stream().flatMap(element -> element.items().stream());
     }

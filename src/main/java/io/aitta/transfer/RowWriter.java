@@ -163,24 +163,6 @@ public final class RowWriter implements Pump.Sink<Object> {
         return execute(table, restorePart(row, ifAbsent)).thenApply(reply -> reply.getInteger() == 1);
     }
 
-    /**
-     * Like {@link #write(Row)}, with an expiry time that does not depend on when the write arrives.
-     *
-     * @param row the row, which must have no time to live
-     * @param millis when the key expires, in Unix milliseconds by the cluster's clock
-     */
-    public CompletionStage<Boolean> writeExpiringAt(Row row, long millis) {
-        if (row.isString()) {
-            return execute(
-                            table,
-                            Element.of("SET", row.key(), row.value(), "PXAT", millis)
-                                    .items())
-                    .thenApply(ok -> true);
-        }
-        return execute(table, restorePart(row, millis, "REPLACE", "ABSTTL"))
-                .thenApply(reply -> reply.getInteger() == 1);
-    }
-
     public static CompletionStage<RedisReply> execute(AittaTable table, List<ByteString> command) {
         long bytes = command.stream().mapToLong(ByteString::size).sum();
         boolean isTooLarge =

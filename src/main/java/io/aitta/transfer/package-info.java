@@ -10,7 +10,6 @@
  *   import redis://   RedisRows     -&gt; RowWriter
  *   export FILE       TableRows     -&gt; ExportFile      (large collections: KeySnapshots)
  *   export redis://   PartitionRows -&gt; RedisDatabase
- *   restore           BackupRows    -&gt; RestoreTarget
  * </pre>
  *
  * <p>{@link io.aitta.transfer.RdbWriter} writes RDB files, and needs no pump.

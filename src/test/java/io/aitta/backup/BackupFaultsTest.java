@@ -508,7 +508,8 @@ class BackupFaultsTest {
         var target = new SimulatedTarget();
         target.losesWrite = true;
         assertThatThrownBy(() -> world.restore("", target, world.temporary))
-                .hasMessageContainingAll("has 4 strings and elements instead of 5", "--overwrite");
+                .hasMessageContainingAll("has 4 rows", "has written 5 rows", "repeat the command");
+        assertThat(target.content).isEmpty();
         assertThat(world.restore("", target, world.temporary).content()).isEqualTo(world.node.content());
     }
 

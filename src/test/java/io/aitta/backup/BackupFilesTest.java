@@ -50,6 +50,7 @@ class BackupFilesTest extends BackupFixture {
                 .isInstanceOf(BackupException.Corrupt.class)
                 .hasMessageContaining(file.toString());
         assertThat(target.table("t")).as("nothing was written").isEmpty();
+        assertThat(target.tables().getLoadsList()).isEmpty();
     }
 
     private List<Path> files(String suffix) throws IOException {
@@ -123,6 +124,7 @@ class BackupFilesTest extends BackupFixture {
             Files.copy(
                     directoryOf(elsewhere, 1).resolve(name), file, java.nio.file.StandardCopyOption.REPLACE_EXISTING);
             assertThat(problems()).singleElement().asString().contains(file.toString(), "manifest");
+            restoreIsRejectedNaming(file);
         } finally {
             Directories.delete(elsewhere);
         }

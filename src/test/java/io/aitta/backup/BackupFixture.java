@@ -2,6 +2,7 @@ package io.aitta.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.reflect.Reflection;
 import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.backup.restore.RestoreTarget;
@@ -12,10 +13,12 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableLoad;
 import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.load.LoadTarget;
 import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.Proxy;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -26,6 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -142,10 +146,33 @@ public abstract class BackupFixture extends SingleNodeFixture {
 
     /** The node as a target whose clock seems to be ahead of this machine's. */
     RestoreTarget targetAhead(Duration ahead) {
-        InvocationHandler handler = (proxy, method, arguments) ->
-                method.getName().equals("now") ? target.now().plus(ahead) : method.invoke(target, arguments);
-        return (RestoreTarget)
-                Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RestoreTarget.class}, handler);
+        return intercepted(
+                request -> {},
+                response -> response instanceof TableLoad load
+                        ? load.toBuilder()
+                                .setStartedMillis(load.getStartedMillis() + ahead.toMillis())
+                                .build()
+                        : response);
+    }
+
+    /** The node as a target, with an action before each request of a load, and a function that may replace each response. */
+    protected RestoreTarget intercepted(Consumer<Object> beforeRequest, UnaryOperator<Object> respond) {
+        var loads = Reflection.newProxy(LoadTarget.class, (proxy, method, arguments) -> {
+            beforeRequest.accept(arguments[0]);
+            return respond.apply(invoke(target.loads(), method, arguments));
+        });
+        return Reflection.newProxy(
+                RestoreTarget.class,
+                (proxy, method, arguments) ->
+                        method.getName().equals("loads") ? loads : invoke(target, method, arguments));
+    }
+
+    private static Object invoke(Object receiver, Method method, Object[] arguments) throws Throwable {
+        try {
+            return method.invoke(receiver, arguments);
+        } catch (InvocationTargetException failure) {
+            throw failure.getCause();
+        }
     }
 
     /** One run of 'backup create'. */

@@ -612,7 +612,7 @@ final class BackupSimulation implements AutoCloseable {
         } catch (Killed killed) {
             say("the restore was killed");
         } catch (BackupException failure) {
-            assertThat(failure).hasMessageContaining(fault == 1 ? "--overwrite" : "--temp-dir");
+            assertThat(failure).hasMessageContaining(fault == 1 ? "with the digest" : "--temp-dir");
         }
         world.storage.step = request -> {};
         target.losesWrite = false;

@@ -3,7 +3,6 @@ package io.aitta.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.common.base.Throwables;
 import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.Segment;
@@ -11,13 +10,12 @@ import io.aitta.backup.restore.Restore;
 import io.aitta.backup.restore.RestoreDrill;
 import io.aitta.backup.restore.RestoreTarget;
 import io.aitta.client.AittaException;
+import io.aitta.proto.v1.AppendRunRequest;
 import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.DigestRowsRequest;
+import io.aitta.proto.v1.FinishLoadRequest;
 import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -27,7 +25,6 @@ import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -99,19 +96,6 @@ class EndToEndChecksTest extends BackupFixture {
             "ARINSERT $a e*",
             "ARDEL $a #");
 
-    /** Each command changes one thing that a check must not overlook. */
-    private static final List<String> FAULTS = List.of(
-            "SET string other",
-            "SET extra value",
-            "DEL string",
-            "EXPIRE string 9000",
-            "PEXPIREAT expiring 9000000000001",
-            "HSET hash a other",
-            "HEXPIRE hash 9000 FIELDS 1 a",
-            "LMOVE list list LEFT RIGHT",
-            "ZINCRBY zset 1 a",
-            "XACK stream group 1-1");
-
     private final Set<String> unused = ConcurrentHashMap.newKeySet();
 
     @TempDir
@@ -172,24 +156,18 @@ class EndToEndChecksTest extends BackupFixture {
                 OptionalInt.empty(),
                 true,
                 temporary);
-        return new Restore(BackupRepository.in(root), into, options, now -> {}, 1);
+        return new Restore(BackupRepository.in(root), into, options, now -> {});
     }
 
-    /** The node as a target, with an action before each call of one method. */
-    private RestoreTarget before(String name, Runnable action) {
-        InvocationHandler handler = (proxy, method, arguments) -> {
-            if (method.getName().equals(name)) {
-                action.run();
-            }
-            try {
-                return method.invoke(target, arguments);
-            } catch (InvocationTargetException e) {
-                Throwables.throwIfUnchecked(e.getCause());
-                throw e;
-            }
-        };
-        return (RestoreTarget)
-                Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {RestoreTarget.class}, handler);
+    /** The node as a target that fails at the first request of a kind. */
+    private RestoreTarget failingAt(Class<?> kind) {
+        return intercepted(
+                request -> {
+                    if (kind.isInstance(request)) {
+                        throw new BackupException("interrupted");
+                    }
+                },
+                response -> response);
     }
 
     @Test
@@ -225,12 +203,7 @@ class EndToEndChecksTest extends BackupFixture {
                 assertThat(drill.skipped()).isEmpty();
                 assertThat(drill.keys()).isGreaterThan(10);
                 // The restore is interrupted once, and its check must pass all the same.
-                var writes = new AtomicInteger();
-                var failing = before("write", () -> {
-                    if (writes.incrementAndGet() == 10) {
-                        throw new BackupException("interrupted");
-                    }
-                });
+                var failing = failingAt(AppendRunRequest.class);
                 assertThatThrownBy(restore(failing)::run).hasMessage("interrupted");
                 assertThat(restore(target).resume().rows()).isGreaterThan(10);
             }
@@ -239,46 +212,26 @@ class EndToEndChecksTest extends BackupFixture {
     }
 
     @Test
-    void aRestoreFindsEachKindOfDifference() throws IOException {
+    void whatHasExpiredIsCounted() throws IOException {
         createTable("t", 1);
         List.of(
-                        "SET string value",
-                        "SET expiring value PXAT 9000000000000",
-                        "HSET hash a 1 b 2",
-                        "RPUSH list a b",
-                        "ZADD zset 1 a",
+                        "SET gone v EX 3000",
+                        "SET kept v EX 9000",
+                        "HSET h a 1",
+                        "HEXPIRE h 3000 FIELDS 1 a",
                         "XADD stream 1-1 f v",
-                        "XGROUP CREATE stream group 0",
-                        "XREADGROUP GROUP group ann STREAMS stream >")
+                        "EXPIRE stream 3000")
                 .forEach(EndToEndChecksTest::run);
-        backUp(PartitionBackup.SEGMENT_BYTES);
-        for (String fault : FAULTS) {
-            assertThatThrownBy(restore(before("read", () -> run(fault)))::run, fault)
-                    .hasMessageContainingAll("table 't' has", "restore again with --overwrite");
-        }
-        var result = restore(target).run();
-        assertThat(result.rows()).isEqualTo(6);
-        assertThat(result.notCompared()).isZero();
-    }
-
-    @Test
-    void whatHasExpiredOrExpiresSoonIsCountedAndNotCompared() throws IOException {
-        createTable("t", 1);
-        List.of("SET gone v EX 3000", "SET soon v EX 3650", "HSET h a 1 b 2", "HEXPIRE h 3000 FIELDS 1 a")
-                .forEach(EndToEndChecksTest::run);
-        long start = target.now().toEpochMilli();
-        run("PEXPIREAT soon " + (start + 3_659_000));
         backUp(PartitionBackup.SEGMENT_BYTES);
 
         var result = restore(targetAhead(Duration.ofHours(1))).run();
 
-        assertThat(result.expired() + result.notCompared()).isEqualTo(2);
-        assertThat(result.expired()).isPositive();
-        assertThat(result.warnings()).contains("1 fields of hashes are left out, because they have expired");
+        assertThat(result.expired()).isEqualTo(3);
+        assertThat(result.rows()).isEqualTo(1);
     }
 
     @Test
-    void aRestoreNamesWhatItCannotChangeInAnExistingTable() throws IOException {
+    void anExistingTableGetsThePartitionsAndTheOrderedIndexOfTheBackup() throws IOException {
         createTable("t", 3);
         aitta.client()
                 .admin()
@@ -292,27 +245,48 @@ class EndToEndChecksTest extends BackupFixture {
             dropTable(table);
             createTable(table, 2);
         }
-        assertThat(restore(target).run().warnings())
-                .satisfiesExactlyInAnyOrder(
-                        kept -> assertThat(kept).startsWith("table 'default' is kept"),
-                        kind -> assertThat(kind).startsWith("table 'single' exists, so it stays sharded"),
-                        index -> assertThat(index).contains("does not get its ordered index"),
-                        fewer -> assertThat(fewer).contains("gets only 2 of 3 partitions"));
+
+        assertThat(restore(target).run().warnings()).singleElement().asString().startsWith("table 'default' is kept");
+
+        assertThat(target.table("t").orElseThrow().getPartitions()).isEqualTo(3);
+        assertThat(target.table("single").orElseThrow())
+                .matches(table -> table.getPartitions() == 1
+                        && !table.getSharded()
+                        && table.getOptions().getOrderedIndex());
     }
 
     @Test
-    void aRestoreThatFailsHalfwaySaysInWhichStateTheTablesAre() throws IOException {
+    void aRestoreSaysWhereItHasFailedAndIsResumedAfterTheTableIsDropped() throws IOException {
         createFilled("t", 1, 3);
         backUp(PartitionBackup.SEGMENT_BYTES);
-        Runnable outage = () -> {
-            throw new AittaException.Unavailable(ErrorReason.NO_QUORUM, "two nodes are down");
-        };
-        var writing = restore(before("flush", outage));
-        assertThatThrownBy(writing::run).hasMessageContaining("two nodes are down");
-        assertThat(writing.warnings()).last().asString().contains("table 't' may lack keys", "--resume");
-        var reading = restore(before("read", outage));
-        assertThatThrownBy(reading::run).hasMessageContaining("two nodes are down");
-        assertThat(reading.warnings()).last().asString().contains("may be unchecked", "--resume");
+        var backedUp = content("t");
+
+        var verifying = restore(failingAt(DigestRowsRequest.class));
+        assertThatThrownBy(verifying::run).hasMessage("interrupted");
+        assertThat(verifying.warnings()).last().asString().contains("no table was changed", "--resume");
+        put("t", "the old table", "still serves");
+        var switching = restore(failingAt(FinishLoadRequest.class));
+        assertThatThrownBy(switching::resume).hasMessage("interrupted");
+        assertThat(switching.warnings()).last().asString().contains("up to 1 of its tables", "--resume");
+        assertThat(content("t")).hasSize(4);
+        dropTable("t");
+
         assertThat(restore(target).resume().rows()).isEqualTo(3);
+        assertThat(content("t")).isEqualTo(backedUp);
+    }
+
+    @Test
+    void versionsAreAboveThoseOfATableThatIsGone() throws IOException {
+        createFilled("t", 1, 1);
+        backUp(PartitionBackup.SEGMENT_BYTES);
+        restore(target).run();
+        long version = aitta.client().table("t").set("k", "v").await();
+        backUp(PartitionBackup.SEGMENT_BYTES);
+        dropTable("t");
+
+        restore(target).run();
+
+        assertThat(aitta.client().table("t").get("k").await().orElseThrow().version())
+                .isGreaterThan(version);
     }
 }

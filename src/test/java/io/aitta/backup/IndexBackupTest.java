@@ -1,7 +1,6 @@
 package io.aitta.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.api.redis.RespClient;
 import io.aitta.backup.restore.Restore;
@@ -66,9 +65,8 @@ class IndexBackupTest extends BackupFixture {
         assertThat(call("indexed-copy", "FT.SEARCH alias -@t:{x} NOCONTENT").toString())
                 .isEqualTo("[1, \u00ff2]");
 
-        createTable("indexed-split", 2).set("kept", "v").await();
-        assertThatThrownBy(() -> restore("indexed-books", "indexed-split", OptionalInt.empty()))
-                .hasMessageContaining("has search indexes, which need one partition");
-        assertThat(content("indexed-split")).hasSize(1);
+        createTable("indexed-split", 2);
+        restore("indexed-books", "indexed-split", OptionalInt.empty());
+        assertThat(IndexDefinitions.read(aitta.client().table("indexed-split"))).isEqualTo(ofIncrement);
     }
 }

@@ -3,12 +3,16 @@ package io.aitta.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.ConcurrentHashMultiset;
+import com.google.common.collect.Iterables;
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.restore.Restore;
+import io.aitta.proto.v1.AppendRunRequest;
+import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.FinishLoadRequest;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -20,6 +24,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,11 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RestoreResumeTest {
     private static final List<String> TABLES = List.of("a", "b", "c");
 
-    /** Small, so that the progress is saved every four keys. */
-    private static final long SAVE_EVERY_BYTES = 1_000;
-
-    /** A value after which the progress is saved. */
-    private static final String LARGE = "x".repeat((int) SAVE_EVERY_BYTES);
+    private static final String KILLED = "the restore was killed";
 
     @TempDir
     private Path temporary;
@@ -47,7 +48,7 @@ class RestoreResumeTest {
                 OptionalInt.empty(),
                 overwrite,
                 temporary);
-        return new Restore(world.repository, target, options, now -> {}, SAVE_EVERY_BYTES);
+        return new Restore(world.repository, target, options, now -> {});
     }
 
     private Restore restore(BackupWorld world, SimulatedTarget target, boolean overwrite) {
@@ -56,6 +57,16 @@ class RestoreResumeTest {
 
     private Restore restoreUntil(BackupWorld world, SimulatedTarget target, long millis) {
         return restore(world, target, false, OptionalInt.empty(), OptionalLong.of(millis));
+    }
+
+    /** Fails all requests of a kind, except for the first steps. A request has one step before its effect, and one after it. */
+    private static void killAfter(SimulatedTarget target, Class<?> kind, int steps) {
+        var left = new AtomicInteger(steps);
+        target.step = request -> {
+            if (kind.isInstance(request) && left.getAndDecrement() <= 0) {
+                throw new IllegalStateException(KILLED);
+            }
+        };
     }
 
     private BackupWorld worldWithKeys(Random random) {
@@ -95,23 +106,25 @@ class RestoreResumeTest {
                 TABLES.forEach(table -> target.content.put(table, new TreeMap<>(Map.of("old", "value"))));
             }
 
-            target.rejectedWrite = random.nextInt(25);
+            killAfter(target, BeginLoadRequest.class, 1 + random.nextInt(5));
             var first = restore(world, target, overwrite);
-            assertThatThrownBy(first::run).hasMessageContaining(SimulatedTarget.REJECTION);
+            assertThatThrownBy(first::run).hasMessageContaining(KILLED);
             assertThat(first.warnings()).anyMatch(warning -> warning.endsWith("--resume"));
-            for (int round = 0; round < 2; round++) {
+            for (var kind : List.of(AppendRunRequest.class, FinishLoadRequest.class)) {
+                assertThat(target.content.values()).allMatch(Map.of("old", "value")::equals);
                 write(world, random, 10);
                 world.backUp(random.nextBoolean(), false);
-                target.rejectedWrite = target.writes + random.nextInt(25);
-                assertThatThrownBy(restore(world, target, false)::resume)
-                        .hasMessageContaining(SimulatedTarget.REJECTION);
+                killAfter(target, kind, random.nextInt(6));
+                assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining(KILLED);
             }
+            target.step = request -> {};
+            int switched = TABLES.size() - target.tables().getLoadsCount();
             var result = restore(world, target, false).resume();
 
             assertThat(target.content).isEqualTo(expected);
-            assertThat(result.rows()).isEqualTo(keys);
-            assertThat(result.notCompared()).isZero();
-            assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining("no restore to resume");
+            assertThat(result.replacedEarlier()).isEqualTo(switched);
+            assertThat(target.writes).as("each key is sent once").isEqualTo(keys);
+            assertThat(target.tables().getLoadsList()).isEmpty();
         }
     }
 
@@ -129,11 +142,12 @@ class RestoreResumeTest {
         return process;
     }
 
-    /** A restore to a time that fails at the second key. */
+    /** A restore to a time that fails after its first partition. */
     private SimulatedTarget interruptedAt(BackupWorld world, long millis) {
         var target = new SimulatedTarget();
-        target.rejectedWrite = 1;
-        assertThatThrownBy(restoreUntil(world, target, millis)::run).hasMessageContaining(SimulatedTarget.REJECTION);
+        killAfter(target, AppendRunRequest.class, 1);
+        assertThatThrownBy(restoreUntil(world, target, millis)::run).hasMessageContaining(KILLED);
+        target.step = request -> {};
         return target;
     }
 
@@ -142,7 +156,7 @@ class RestoreResumeTest {
         try (var world = new BackupWorld(temporary)) {
             var process = followTwoPartitions(world);
             world.node.write("a", "a", "old", world.clockMillis());
-            world.node.write("a", "b", LARGE, world.clockMillis());
+            world.node.write("a", "b", "logged", world.clockMillis());
             // A transaction commits after the next batch has read partition 0, and before it reads partition 1.
             var firstIsRead = new CompletableFuture<Void>();
             var isCommitted = new AtomicBoolean();
@@ -163,7 +177,7 @@ class RestoreResumeTest {
             long millis = world.clockMillis();
             process.ship();
             var firstChoice = world.restore(Instant.ofEpochMilli(millis).toString());
-            assertThat(firstChoice.content().get("a")).isEqualTo(Map.of("a", "old", "b", LARGE));
+            assertThat(firstChoice.content().get("a")).isEqualTo(Map.of("a", "old", "b", "logged"));
             var target = interruptedAt(world, millis);
 
             world.ship(process);
@@ -199,67 +213,106 @@ class RestoreResumeTest {
         }
     }
 
-    /** Makes a full backup, and a restore of it that fails after 60 keys. */
-    private SimulatedTarget interrupted(BackupWorld world) throws IOException {
+    /** Makes a full backup, and a restore of it that is killed after one request of a kind. */
+    private SimulatedTarget interrupted(BackupWorld world, Class<?> kind) throws IOException {
         world.backUp(true, false);
         var target = new SimulatedTarget();
-        target.rejectedWrite = 60;
-        assertThatThrownBy(restore(world, target, false)::run).hasMessageContaining(SimulatedTarget.REJECTION);
+        killAfter(target, kind, 2);
+        assertThatThrownBy(restore(world, target, false)::run).hasMessage(KILLED);
+        target.step = request -> {};
         return target;
     }
 
     @Test
-    void savedKeysAreNotWrittenAgain() throws IOException {
-        try (var world = worldWithKeys(new Random(1))) {
-            var target = interrupted(world);
-            long before = target.writes;
-
-            var result = restore(world, target, false).resume();
-
-            assertThat(target.writes - before).isBetween(result.rows() - 60, result.rows() - 56);
-        }
-    }
-
-    @Test
-    void aKeyThatWasDeletedDuringTheInterruptionFailsTheRestore() throws IOException {
-        try (var world = worldWithKeys(new Random(1))) {
-            var target = interrupted(world);
-            target.content.get("a").clear();
-
-            assertThatThrownBy(restore(world, target, false)::resume).hasMessageContainingAll("'a'", "--overwrite");
-
-            restore(world, target, true).run();
-            assertThat(target.content).isEqualTo(world.node.content());
-        }
-    }
-
-    @Test
-    void otherOptionsOrNewDataAreRejectedBeforeAnyWrite() throws IOException {
-        try (var world = worldWithKeys(new Random(1))) {
-            var target = interrupted(world);
-            long before = target.writes;
+    void otherOptionsAnotherLocationOrNewDataAreRejected() throws IOException {
+        try (var world = worldWithKeys(new Random(1));
+                var other = worldWithKeys(new Random(2))) {
+            var target = interrupted(world, AppendRunRequest.class);
+            other.pass(1);
+            other.backUp(true, false);
 
             assertThatThrownBy(restore(world, target, false, OptionalInt.of(1), OptionalLong.empty())::resume)
                     .hasMessageContaining("Use the same options");
-            target.content.get("c").put("new", "value");
+            assertThatThrownBy(restore(other, target, false)::resume).hasMessageContaining("Use the same location");
+            assertThatThrownBy(restore(world, target, false)::run)
+                    .hasMessageContaining("'aitta restore LOCATION --resume' continues it");
+            target.content.put("c", Map.of("new", "value"));
             assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining("'c' has data");
-            assertThat(target.writes).isEqualTo(before);
+            assertThat(target.content).containsOnlyKeys("c");
 
-            restore(world, target, true).resume();
-            assertThat(target.content).isEqualTo(world.node.content());
+            assertThat(restore(other, target, true).run().warnings())
+                    .contains("an unfinished restore of table 'a' was cancelled");
+            assertThat(target.content).isEqualTo(other.node.content());
         }
     }
 
     @Test
-    void aProgressFileOfOtherKeysIsNoticed() throws IOException {
+    void aTableThatWasSwitchedIsNotReplacedAgain() throws IOException {
         try (var world = worldWithKeys(new Random(1))) {
-            var target = interrupted(world);
-            var file = temporary.resolve("aitta-restore-target.progress");
-            Files.writeString(file, Files.readString(file).replaceFirst("\"hash\":-?\\d+", "\"hash\":1"));
+            var target = interrupted(world, FinishLoadRequest.class);
+            String switched = Iterables.getOnlyElement(target.content.keySet());
+            target.content.get(switched).put("new", "value");
 
-            var resumed = restore(world, target, false);
-            assertThatThrownBy(resumed::resume).hasMessageContaining("no longer yields the keys");
-            assertThat(resumed.warnings()).anyMatch(warning -> warning.endsWith("--overwrite"));
+            assertThat(restore(world, target, false).resume().replacedEarlier()).isEqualTo(1);
+
+            assertThat(target.content).containsOnlyKeys(TABLES);
+            assertThat(target.content.remove(switched)).containsKey("new");
+            assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining("was dropped or replaced");
+        }
+    }
+
+    @Test
+    void aFailedVerificationCancelsAllLoads() throws IOException {
+        try (var world = worldWithKeys(new Random(1))) {
+            var target = interrupted(world, AppendRunRequest.class);
+            target.losesWrite = true;
+
+            assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining("with the digest");
+
+            assertThat(target.content).isEmpty();
+            assertThatThrownBy(restore(world, target, false)::resume).hasMessageContaining("no restore to resume");
+        }
+    }
+
+    @Test
+    void anUpgradeMustBeFinalizedFirst() {
+        try (var world = new BackupWorld(temporary)) {
+            var target = new SimulatedTarget();
+            target.clusterVersion = 4;
+            assertThatThrownBy(restore(world, target, false)::run).hasMessageContainingAll("upgrade finalize", "0.4.0");
+        }
+    }
+
+    @Test
+    void onePartitionIsRestoredInto256WithoutBeingReadForEach() throws IOException {
+        try (var world = worldWithKeys(new Random(1))) {
+            world.backUp(true, false);
+            write(world, new Random(2), 20);
+            world.backUp(false, false);
+            var reads = ConcurrentHashMultiset.<String>create();
+            world.storage.step = request -> reads.add(request, request.endsWith(".records") ? 1 : 0);
+            var options = new Restore.Options(
+                    Scope.of("a"),
+                    Optional.empty(),
+                    OptionalInt.empty(),
+                    OptionalLong.empty(),
+                    OptionalLong.empty(),
+                    OptionalInt.of(256),
+                    false,
+                    temporary);
+            var target = new SimulatedTarget();
+            killAfter(target, AppendRunRequest.class, 100);
+            assertThatThrownBy(new Restore(world.repository, target, options, now -> {})::run)
+                    .hasMessage(KILLED);
+            target.step = request -> {};
+            reads.clear();
+
+            new Restore(world.repository, target, options, now -> {}).resume();
+
+            assertThat(target.content.get("a")).isEqualTo(world.node.content().get("a"));
+            assertThat(target.table("a").orElseThrow().getPartitions()).isEqualTo(256);
+            // Up to 16 groups of partitions seek with two cursors in each of two passes.
+            assertThat(reads.entrySet()).isNotEmpty().allMatch(segment -> segment.getCount() <= 128);
         }
     }
 }

@@ -15,6 +15,8 @@ import io.aitta.client.KeyRange;
 import io.aitta.node.AittaNode;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.RedisMode;
+import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -304,6 +306,35 @@ class SegmentedBackupTest extends BackupFixture {
                         .run()
                         .problems())
                 .containsExactly("'" + lost + "' is missing");
+    }
+
+    @Test
+    void anyStoredRowsAreRestoredIntoMoreAndIntoFewerPartitions() throws IOException {
+        alterTable("t", TableOptions.newBuilder().setRedisMode(RedisMode.REDIS_MODE_STANDALONE));
+        redis.fill();
+        // No command accepts this stream's overflowed counter, so it survives only if its rows are copied.
+        redis.run("XADD overflowed 1-0 f v");
+        redis.run("XSETID overflowed 1-0 ENTRIESADDED " + Long.MAX_VALUE);
+        redis.run("XADD overflowed 2-0 f v");
+        var before = redis.content();
+
+        for (int partitions : new int[] {7, 2}) {
+            backUp(source, 100_000);
+            redis.run("SET later 1");
+            var options = new Restore.Options(
+                    Manifest.Scope.of("t"),
+                    Optional.empty(),
+                    OptionalInt.empty(),
+                    OptionalLong.empty(),
+                    OptionalLong.empty(),
+                    OptionalInt.of(partitions),
+                    true,
+                    temporary);
+            new Restore(BackupRepository.in(root), target, options, now -> {}).run();
+
+            assertThat(target.table("t").orElseThrow().getPartitions()).isEqualTo(partitions);
+            assertThat(redis.content()).isEqualTo(before);
+        }
     }
 
     @ParameterizedTest

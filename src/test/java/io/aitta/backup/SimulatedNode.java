@@ -27,6 +27,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +52,12 @@ final class SimulatedNode {
         long keptAfter;
         long timestampMillis;
         final List<Changed> binlog = new ArrayList<>();
-        final TreeMap<String, String> rows = new TreeMap<>();
+
+        /** In the order of the store. */
+        final TreeMap<String, String> rows =
+                new TreeMap<>(Comparator.comparingInt((String key) -> slotOf(key) / KeyHash.SLOTS_PER_BUCKET)
+                        .thenComparing(Comparator.naturalOrder()));
+
         TurnNumber fence = TurnNumber.getDefaultInstance();
 
         /** The keys that the turn {@link #fence} has locked. */

@@ -151,10 +151,15 @@ record TableService(
     }
 
     CompletionStage<ListTablesResponse> listTables(ListTablesRequest request) {
+        // The loads are read first, so that a generation which switches meanwhile is not missing from both lists.
+        var loads = view.current().loads().stream()
+                .map(load -> load.table().message())
+                .toList();
         Topology now = messages.current();
         return CompletableFuture.completedFuture(ListTablesResponse.newBuilder()
                 .setEpoch(now.getEpoch())
                 .addAllTables(now.getTablesList())
+                .addAllLoads(loads)
                 .build());
     }
 

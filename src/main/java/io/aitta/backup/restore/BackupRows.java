@@ -3,19 +3,15 @@ package io.aitta.backup.restore;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.proto.v1.Event;
-import io.aitta.transfer.Checkpoint;
-import io.aitta.transfer.Pump;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.RowSplitter;
 import java.io.IOException;
-import java.time.InstantSource;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** The keys of one table in a backup. The stored rows of a collection are decoded into elements. Not thread-safe. */
-final class BackupRows implements Pump.Source<BackupRows.Key> {
+/** The keys of a backup, for an export. The stored rows of a collection are decoded into elements. Not thread-safe. */
+final class BackupRows {
     /**
      * The key that a row belongs to. It carries the key's absolute expiry time, because a {@link Row} only has a
      * relative time to live.
@@ -48,22 +44,6 @@ final class BackupRows implements Pump.Source<BackupRows.Key> {
 
     BackupRows(Replay replay) {
         this.replay = replay;
-    }
-
-    /**
-     * Returns a sink that leaves out the keys that have expired.
-     *
-     * @param clock the cluster's time
-     */
-    static Pump.Sink<Key> unlessExpired(Pump.Sink<Key> sink, InstantSource clock) {
-        return (key, row) -> key.expiresAtMillis.orElse(Long.MAX_VALUE) <= clock.millis()
-                ? CompletableFuture.completedStage(false)
-                : sink.write(key, row);
-    }
-
-    @Override
-    public void read(Checkpoint.State from, Pump<Key> pump) throws IOException {
-        forEach(pump::write);
     }
 
     void forEach(BiConsumer<Key, Row> receiver) throws IOException {

@@ -10,6 +10,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowSink;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
@@ -22,9 +23,9 @@ import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 
 /**
- * Computes the rows of a partition from a full backup and the log. Keys without
- * changes stream from the full backup to the receiver. Only keys with changes, and hashes whose fields expire,
- * are assembled in a temporary database on the local disk. For one use by one thread.
+ * Computes the rows of a partition from a full backup and the log. Only keys with changes are assembled, in a temporary
+ * database on the local disk. A restore takes those from {@link #writeChangedKeys}, and copies the others itself. An export needs each
+ * collection after its key, and takes all keys from {@link #run}. For one use by one thread.
  */
 final class ChangeReplay {
     /** Receives SET for a string, and for a collection EXPIRY_CHANGED followed by FIELDS_CHANGED for its rows. */
@@ -33,13 +34,19 @@ final class ChangeReplay {
         void row(Event row) throws IOException;
     }
 
+    /** Names the file or log from which an event came. */
+    @FunctionalInterface
+    private interface Origin {
+        BackupException.Corrupt corrupt(String problem);
+    }
+
     @FunctionalInterface
     private interface Changes {
         /**
          * @param mayLackKey whether the changed key may be missing from the rows so far. If false, a missing key means
          *     that the backup is corrupt
          */
-        void accept(EventReader source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
+        void accept(Origin source, Event change, boolean mayLackKey) throws IOException, RocksDBException;
     }
 
     /**
@@ -52,6 +59,20 @@ final class ChangeReplay {
      */
     record Part(SlotRange slots, Optional<BackupFile> full, Optional<ChangeSpool> logged, long untilIndex) {
         static final long ALL_CHANGES = Long.MAX_VALUE;
+
+        /** What this part has of a range of slots. */
+        Optional<Part> within(SlotRange range) {
+            return slots.intersection(range).map(common -> new Part(common, full, logged, untilIndex));
+        }
+
+        /** An upper bound for the number of changes. */
+        long changes() {
+            long inFile = full.stream()
+                    .flatMap(file -> SegmentEvents.segmentsOf(file, true).stream())
+                    .mapToLong(Segment::events)
+                    .sum();
+            return inFile + logged.map(ChangeSpool::events).orElse(0L);
+        }
     }
 
     private final BackupStorage storage;
@@ -79,13 +100,7 @@ final class ChangeReplay {
         this.logged = part.logged();
         this.untilIndex = part.untilIndex();
         this.progress = progress;
-        long changesInFiles = file.stream()
-                .flatMap(stored -> stored.file().segments().stream())
-                .filter(Segment::changes)
-                .mapToLong(Segment::events)
-                .sum();
-        this.changed =
-                new ChangedKeys(changesInFiles + logged.map(ChangeSpool::events).orElse(0L));
+        this.changed = new ChangedKeys(part.changes());
     }
 
     /** @throws BackupException if the temporary database fails */
@@ -108,6 +123,52 @@ final class ChangeReplay {
         }
     }
 
+    /**
+     * Writes the stored rows of the keys for which {@link #isCopied} is false afterwards, in any order. If there are changes, this
+     * reads the slots' rows in the full backup, for the earlier state of those keys.
+     *
+     * @throws BackupException if the temporary database fails
+     */
+    void writeChangedKeys(RowEncoder encoder, RowSink sink) throws IOException {
+        try (resources) {
+            forEachChange(bytes -> progress.accept(0), (source, change, mayLackKey) -> changed.add(change));
+            if (changed.isEmpty()) {
+                return;
+            }
+            var rows = database();
+            if (file.isPresent()) {
+                readChangedKeys(file.get());
+            }
+            forEachChange(progress, this::apply);
+            rows.writeTo(encoder, sink);
+        } catch (RocksDBException e) {
+            throw ScratchDirectory.unusable(e.getMessage(), e);
+        }
+    }
+
+    private void readChangedKeys(BackupFile full) throws IOException {
+        try (var reader = new BucketReader(storage, full, slots.firstBucket(), progress)) {
+            BucketReader.Receiver ifChanged = event -> {
+                try {
+                    if (changed.mayContain(event.getKey())) {
+                        apply(reader::corrupt, event, hasSeveralSnapshots(full));
+                    }
+                } catch (RocksDBException e) {
+                    throw ScratchDirectory.unusable(e.getMessage(), e);
+                }
+            };
+            for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
+                reader.readElements(bucket, ifChanged);
+                reader.readKeys(bucket, ifChanged);
+            }
+        }
+    }
+
+    /** Whether a key of these slots is restored as the full backup has it. */
+    boolean isCopied(ByteString key) {
+        return !changed.mayContain(key) && !changed.isInDeletedRange(key);
+    }
+
     /** Reads the changes that the restore needs, in their order. */
     private void forEachChange(LongConsumer bytesRead, Changes receiver) throws IOException, RocksDBException {
         if (file.isPresent()) {
@@ -115,7 +176,7 @@ final class ChangeReplay {
             try (var changes = new SegmentEvents(storage, stored, true, bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
                     if (isWanted(change)) {
-                        receiver.accept(changes, change, hasSeveralSnapshots(stored));
+                        receiver.accept(changes::corrupt, change, hasSeveralSnapshots(stored));
                     }
                 }
             }
@@ -124,7 +185,7 @@ final class ChangeReplay {
             try (var changes = logged.get().read(bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
                     if (isWanted(change)) {
-                        receiver.accept(changes, change, false);
+                        receiver.accept(changes::corrupt, change, false);
                     }
                 }
             }
@@ -161,7 +222,7 @@ final class ChangeReplay {
 
     /** Whether an event of the full backup is restored as it is. */
     private boolean isUnchanged(Event event) {
-        return isInSlots(event) && !changed.mayContain(event.getKey()) && !changed.isInDeletedRange(event.getKey());
+        return isInSlots(event) && isCopied(event.getKey());
     }
 
     /**
@@ -191,10 +252,10 @@ final class ChangeReplay {
     }
 
     private void apply(BackupFile stored, EventReader source, Event event) throws IOException, RocksDBException {
-        apply(source, event, hasSeveralSnapshots(stored));
+        apply(source::corrupt, event, hasSeveralSnapshots(stored));
     }
 
-    private void apply(EventReader source, Event event, boolean mayLackKey) throws IOException, RocksDBException {
+    private void apply(Origin source, Event event, boolean mayLackKey) throws IOException, RocksDBException {
         var rows = database();
         switch (event.getKind()) {
             case KIND_SET -> rows.set(event);

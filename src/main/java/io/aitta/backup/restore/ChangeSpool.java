@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A temporary file with the changes for one range of slots, which a restore has taken from a {@link BackupLog}. The
- * file is open only while it is used, because a restore may have thousands of such files. Not thread-safe.
+ * file is open only while it is used, because a restore may have thousands of such files. After the last append, any threads
+ * may read it.
  */
 final class ChangeSpool {
     private final SlotRange slots;
@@ -42,6 +43,7 @@ final class ChangeSpool {
 
     private long events;
     private long bytes;
+    private long highestVersion;
 
     /** The changes that {@link #read} returns. */
     private Predicate<Event> isKept = change -> true;
@@ -56,6 +58,7 @@ final class ChangeSpool {
     /** @throws BackupException if the temporary directory cannot be written */
     void append(List<Event> changes) {
         for (Event change : changes) {
+            highestVersion = Math.max(highestVersion, change.getVersion());
             if (change.getKind() == Event.Kind.KIND_RANGE_DELETED) {
                 cutAt(change.getFirstSlot());
                 cutAt(change.getLastSlot() + 1);
@@ -105,6 +108,10 @@ final class ChangeSpool {
             var lost = new IOException("'" + file + "' has " + read + " changes instead of " + events);
             throw ScratchDirectory.unusable(lost.getMessage(), lost);
         }
+    }
+
+    long highestVersion() {
+        return highestVersion;
     }
 
     long events() {

@@ -15,13 +15,16 @@ import java.nio.charset.StandardCharsets;
  * It may report an unchanged key as changed, which only sends that key through the temporary database. Not thread-safe.
  */
 final class ChangedKeys {
-    /** The filter for this many keys takes 120 MB. With more keys, its rate of false positives rises. */
-    private static final long MAX_KEYS = 100_000_000;
+    /** The filter for this many keys takes 30 MB, and a restore has up to 8. With more keys, its rate of false positives rises. */
+    private static final long MAX_KEYS = 25_000_000;
+
+    /** A filter that is this much larger has one false positive in 300,000 keys, so few changes of a large table need little space. */
+    private static final int OVERSIZE = 4;
 
     private static final double FALSE_POSITIVES = 0.01;
 
     /** The memory limit for the start and end keys of all deleted ranges. Beyond it, every key counts as changed. */
-    private static final long MAX_RANGE_BYTES = 32 << 20;
+    private static final long MAX_RANGE_BYTES = 16 << 20;
 
     private static final int RANGE_OVERHEAD_BYTES = 200;
 
@@ -34,7 +37,7 @@ final class ChangedKeys {
     ChangedKeys(long changes) {
         keys = BloomFilter.create(
                 (key, hash) -> hash.putBytes(requireNonNull(key).toByteArray()),
-                Math.min(changes, MAX_KEYS),
+                Math.min(OVERSIZE * changes, MAX_KEYS),
                 FALSE_POSITIVES);
     }
 

@@ -1,16 +1,26 @@
 package io.aitta.backup.restore;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupStorage;
 import io.aitta.backup.Manifest.Segment;
 import io.aitta.backup.RowDigest;
 import io.aitta.backup.restore.ChangeReplay.Part;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.rows.FieldKey;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.types.PackedRows;
+import io.aitta.proto.record.v1.StoredField;
+import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.HashField;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 
@@ -21,15 +31,13 @@ import java.util.function.Predicate;
  * @param progress receives the number of bytes after each read of a file
  */
 record PartitionDigests(BackupStorage storage, Path temporary, LongConsumer progress) {
-    /** Adds up the events of a {@link ChangeReplay}. */
+    /** Adds up rows, as the events that a full backup of them would have. */
     static final class Sum {
         private long keys;
         private long digest;
 
         /** The share of {@link #digest} that belongs to selected keys. */
         private long ofSelected;
-
-        private boolean repeatsTimeRows;
 
         long keys() {
             return keys;
@@ -40,15 +48,8 @@ record PartitionDigests(BackupStorage storage, Path temporary, LongConsumer prog
         }
 
         private void add(Event event, boolean isSelected) {
-            var counted = event;
-            if (event.getKind() != Event.Kind.KIND_FIELDS_CHANGED) {
-                keys++;
-                repeatsTimeRows = ReplayedRows.hasExpiringFields(event);
-            } else if (repeatsTimeRows && event.getFieldsCount() > 1) {
-                // The replay puts a field's expiry time before its value, and later sends it as a row of its own.
-                counted = event.toBuilder().removeFields(0).build();
-            }
-            long share = RowDigest.of(counted);
+            keys += event.getKind() == Event.Kind.KIND_FIELDS_CHANGED ? 0 : 1;
+            long share = RowDigest.of(event);
             digest += share;
             ofSelected += isSelected ? share : 0;
         }
@@ -102,16 +103,47 @@ record PartitionDigests(BackupStorage storage, Path temporary, LongConsumer prog
 
     private Sum of(List<Part> parts, Predicate<Event> selects) throws IOException {
         var sum = new Sum();
-        // The rows are also decoded, so that whatever would fail a restore fails here too.
-        var rows = new BackupRows(decoder -> {
-            for (Part part : parts) {
-                new ChangeReplay(storage, temporary, part, progress).run(event -> {
-                    sum.add(event, selects.test(event));
-                    decoder.row(event);
-                });
+        for (Part part : parts) {
+            try (var rows = new StoredRows(storage, temporary, List.of(part), new RowEncoder(1, 0), progress)) {
+                rows.write(
+                        part.slots(), (key, row) -> toEvents(key, row, event -> sum.add(event, selects.test(event))));
+            } catch (UncheckedIOException failure) {
+                throw failure.getCause();
             }
-        });
-        rows.forEach((key, row) -> {});
+        }
         return sum;
+    }
+
+    private static void toEvents(byte[] rowKey, byte[] row, Consumer<Event> events) {
+        ByteString key = RowLayout.keyIn(rowKey);
+        try {
+            if (RowLayout.typeOf(rowKey) == RowLayout.FIELD) {
+                var field = FieldKey.of(key);
+                events.accept(element(
+                        field.key(), field.name(), StoredField.parseFrom(row).getValue()));
+            } else if (RowLayout.typeOf(rowKey) == RowLayout.VALUE) {
+                var stored = StoredValue.parseFrom(row);
+                if (PackedRows.isPacked(stored)) {
+                    PackedRows.of(stored).forEach((name, value) -> events.accept(element(key, name, value)));
+                }
+                events.accept(Event.newBuilder()
+                        .setKind(stored.getFields() == 0 ? Event.Kind.KIND_SET : Event.Kind.KIND_EXPIRY_CHANGED)
+                        .setKey(key)
+                        .setType(stored.getType())
+                        .setValue(stored.getValue())
+                        .setExpiresAtMillis(stored.getExpiresAtMillis())
+                        .build());
+            }
+        } catch (InvalidProtocolBufferException malformed) {
+            throw new UncheckedIOException(malformed);
+        }
+    }
+
+    private static Event element(ByteString key, ByteString name, ByteString value) {
+        return Event.newBuilder()
+                .setKind(Event.Kind.KIND_FIELDS_CHANGED)
+                .setKey(key)
+                .addFields(HashField.newBuilder().setName(name).setValue(value))
+                .build();
     }
 }

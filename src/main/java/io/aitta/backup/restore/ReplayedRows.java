@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowSink;
 import io.aitta.kv.types.HashValue;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ValueType;
@@ -99,6 +100,20 @@ final class ReplayedRows implements AutoCloseable {
 
     void removeRange(KeySpan span) throws RocksDBException {
         database.deleteRange(unlogged, row(KEYS, span.from()), row(span.to().isEmpty() ? KEYS + 1 : KEYS, span.to()));
+    }
+
+    /** Writes the stored rows of all keys, in any order. */
+    void writeTo(RowEncoder encoder, RowSink sink) throws RocksDBException, IOException {
+        visit(KEYS, (key, row) -> {
+            var header = Event.parseFrom(row);
+            if (header.getKind() == Event.Kind.KIND_SET) {
+                encoder.writeString(header, sink);
+            } else {
+                var collection = encoder.collection(header, sink);
+                visit(header.getIndex(), collection::add);
+                collection.finish();
+            }
+        });
     }
 
     void forEach(ChangeReplay.Rows rows) throws RocksDBException, IOException {

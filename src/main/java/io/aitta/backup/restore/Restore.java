@@ -1,48 +1,33 @@
 package io.aitta.backup.restore;
 
 import io.aitta.backup.BackupException;
-import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupRepository;
-import io.aitta.backup.ChunkReader;
 import io.aitta.backup.ClusterData;
 import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
-import io.aitta.backup.restore.ChangeReplay.Part;
 import io.aitta.client.AittaException;
+import io.aitta.common.Exceptions;
+import io.aitta.common.Feature;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
-import io.aitta.transfer.Checkpoint;
-import io.aitta.transfer.Pump;
-import io.aitta.transfer.Totals;
-import io.aitta.transfer.WriteWindow;
+import io.aitta.transfer.load.LoadException;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Instant;
-import java.time.InstantSource;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 
 /**
  * Restores tables to their state in a backup, or at a time in the log, and then scripts and users.
- * {@link RestorePlanner} finds the files. The restore verifies them and checks the target tables, and writes only if
- * nothing is wrong. If it is to delete data, it also makes a dry run. After writing, it reads the tables back: see
- * {@link ReadBack}. An interrupted restore can be resumed: see {@link RestoreProgress}. Only {@link #stop} may be
- * called from other threads.
+ * {@link RestorePlanner} finds the files. Each table is loaded beside the existing one, and replaces it when all tables are
+ * verified: see {@link RestoreLoads}. An interrupted restore can be resumed on any machine: see {@link RestoreChoice}.
+ * For one use. Only {@link #stop} may be called from other threads.
  */
 public final class Restore {
-    private static final int TRIES = 10;
-
-    /** A resumed restore writes about this much again, which takes a few seconds. */
-    private static final long SAVE_PROGRESS_EVERY_BYTES = 32 << 20;
-
     /**
      * The options of a restore.
      *
@@ -53,9 +38,10 @@ public final class Restore {
      *     backed up; later changes are left out. Empty to restore all changes
      * @param batch with {@code untilMillis}, a batch of the log that says which occurrence of that time is meant, if the
      *     clock was set back. Alone, the last batch to apply. Otherwise empty
-     * @param partitions the number of partitions of new tables that were sharded or split; empty to use the count from the backup
-     * @param overwrite whether to delete the data of existing tables first
-     * @param temporary the directory for the temporary database and the progress file
+     * @param partitions the number of partitions of a single table, or of all that were sharded or split; empty to use the
+     *     count from the backup
+     * @param overwrite whether to replace tables that have data, and the loads of an unfinished restore
+     * @param temporary the directory for temporary files
      */
     public record Options(
             Scope scope,
@@ -84,7 +70,7 @@ public final class Restore {
      * @param logUntilMillis the time before which all writes were restored with the help of a continuous backup's log,
      *     in Unix milliseconds; 0 if no log was used
      * @param expired the number of keys that were left out because they had expired
-     * @param notCompared the number of keys that were written but not compared, because they expire too soon
+     * @param replacedEarlier the number of tables that the interrupted restore had replaced; their keys are not counted
      * @param usersLeftOut the number of the backup's users that another cluster than their own has rejected
      * @param warnings a message for each thing that could not be restored as it was, such as a user or a number of
      *     replicas
@@ -96,7 +82,7 @@ public final class Restore {
             long rows,
             long bytes,
             long expired,
-            long notCompared,
+            int replacedEarlier,
             int scripts,
             int users,
             int usersLeftOut,
@@ -108,88 +94,43 @@ public final class Restore {
      */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
-    /** The passes of a restore, in their order. */
+    /** The steps of a restore, in their order. LOAD and VERIFY alternate if there are several large tables. */
     public enum Phase {
         READ_LOG,
+        LOAD,
         VERIFY,
-        DRY_RUN,
-        WRITE,
-        READ_BACK
+        SWITCH,
+        BUILD_INDEXES
     }
 
     /**
      * The progress of a restore.
      *
-     * @param rows the keys that were written
-     * @param bytes their size
-     * @param done the bytes of backup files that this phase has read so far; in READ_LOG, the number of batches;
-     *     in READ_BACK, the size of the keys that were read
+     * @param rows the keys that were loaded
+     * @param bytes the size of their stored rows
+     * @param done how far this phase is, in a unit of its own
      * @param total the value of {@code done} at the end of this phase
      */
     public record State(Phase phase, long rows, long bytes, long done, long total) {}
 
-    /**
-     * @param partitions the number of partitions that the table had when it was backed up
-     * @param exists whether the target table existed before the restore
-     */
-    private record Plan(TableBackup table, int partitions, String as, boolean exists, List<Part> parts) {
-        /**
-         * The files that the table's restore reads. A file occurs once for each part that needs it.
-         */
-        Stream<BackupFile> files() {
-            return parts.stream().flatMap(part -> part.full().stream());
-        }
-
-        /** The bytes that one pass reads. */
-        long bytes() {
-            long logged = parts.stream()
-                    .flatMap(part -> part.logged().stream())
-                    .mapToLong(ChangeSpool::bytes)
-                    .sum();
-            return logged + files().mapToLong(stored -> stored.file().bytes()).sum();
-        }
-    }
+    private static final int INDEX_PROGRESS_STEPS = 10_000;
 
     private final BackupRepository repository;
     private final RestoreTarget target;
     private final Options options;
-    private final Consumer<State> listener;
-    private final List<String> warnings = new ArrayList<>();
-    private final Omissions omissions;
-    private final long saveProgressEveryBytes;
-
-    private Phase phase = Phase.READ_LOG;
-
-    /** The keys that have been written so far, also by earlier runs. */
-    private Totals totals = Totals.NONE;
-
-    private long done;
-    private long total;
+    private final List<String> warnings = new CopyOnWriteArrayList<>();
+    private final RestoreMeter meter;
     private volatile boolean stopped;
 
-    /** @param listener receives the progress after each row, and after each read of a file */
+    /** @param listener receives the progress, from several threads, but from one at a time */
     public Restore(BackupRepository repository, RestoreTarget target, Options options, Consumer<State> listener) {
-        this(repository, target, options, listener, SAVE_PROGRESS_EVERY_BYTES);
-    }
-
-    /** Like the other constructor, but saves the progress each time that this many bytes have been written. */
-    public Restore(
-            BackupRepository repository,
-            RestoreTarget target,
-            Options options,
-            Consumer<State> listener,
-            long saveProgressEveryBytes) {
-        this.saveProgressEveryBytes = saveProgressEveryBytes;
         this.repository = repository;
         this.target = target;
         this.options = options;
-        this.listener = listener;
-        this.omissions = new Omissions(target, warnings::add);
+        this.meter = new RestoreMeter(listener, warnings::add);
     }
 
-    /**
-     * Asks the restore to stop. {@link #run} then throws, and what was written remains. May be called from any thread.
-     */
+    /** Asks the restore to stop. {@link #run} then throws, and the loads remain. May be called from any thread. */
     public void stop() {
         stopped = true;
     }
@@ -202,367 +143,206 @@ public final class Restore {
     /**
      * Restores the tables.
      *
-     * @throws BackupException if the restore was rejected or stopped, or a table differs from what was written
+     * @throws BackupException if the restore was rejected or stopped, or a replica differs from what was sent
      * @throws AittaException if the cluster does not accept a request
      */
     public Result run() throws IOException {
-        try (var planner = new RestorePlanner(repository, options, this::showBatches, warnings::add)) {
-            var found = planner.plan(table -> checkTarget(plan(table, 1, List.of())));
-            var plans = plansOf(found);
-            plans.forEach(this::checkTarget);
-            ClusterData clusterData;
-            try {
-                clusterData = clusterData(found.backup(), found.clusterData());
-                verify(plans);
-            } catch (BackupException.Corrupt corrupt) {
-                throw new BackupException.Corrupt(corrupt.getMessage() + planner.adviceForCorrupt(found));
-            }
-            var clock = clusterClock();
-            if (options.overwrite() && plans.stream().anyMatch(this::hasData)) {
-                dryRun(plans, clock);
-            }
-            return restore(found, plans, clusterData, clock, RestoreProgress.of(setup(), found, warnings::add));
+        requireLoads();
+        var before = TargetTables.of(target);
+        try (var planner = newPlanner()) {
+            var plan = planner.plan(table -> {
+                if (!options.overwrite()) {
+                    before.requireUnused(options.as().orElse(table.name()));
+                }
+            });
+            return restore(planner, plan, RestoreChoice.of(options, plan));
         }
     }
 
     /**
-     * Continues a restore with the same options that has failed, or was stopped or killed. The verification and the dry
-     * run are not repeated. Throws as {@link #run} does, and also if there is no such restore.
+     * Continues a restore with the same options that has failed, or was stopped or killed. Throws as {@link #run} does, and also if
+     * there is no such restore.
      */
     public Result resume() throws IOException {
-        var progress = RestoreProgress.read(setup(), warnings::add);
-        try (var planner = new RestorePlanner(repository, options, this::showBatches, warnings::add)) {
-            var found = planner.planAgain(progress.choice());
-            var plans = plansOf(found);
-            for (Plan plan : plans) {
-                boolean hasBegun = progress.hasBegun(plan.as());
-                if (hasBegun && !plan.exists()) {
-                    throw new BackupException("the table '" + plan.as() + "' was dropped after the restore had begun to"
-                            + " write it; start again with --overwrite instead of --resume");
-                } else if (!hasBegun && !progress.choice().overwrite()) {
-                    checkTarget(plan);
-                }
-            }
-            return restore(found, plans, clusterData(found.backup(), found.clusterData()), clusterClock(), progress);
+        requireLoads();
+        var choice = RestoreChoice.find(options, target.tables());
+        try (var planner = newPlanner()) {
+            var plan = planner.planAgain(choice);
+            choice.requireSameBackup(plan.backup());
+            return restore(planner, plan, choice);
         }
     }
 
-    /** Whether an interrupted restore with the same options has left its progress. */
-    boolean isResumable() throws IOException {
-        var setup = setup();
-        return setup.file()
-                .read()
-                .filter(saved -> saved.choice().what().equals(setup.description()))
-                .isPresent();
+    private void requireLoads() {
+        int version = target.topology().getClusterVersion();
+        if (!Feature.LOADS.isEnabledAt(version)) {
+            throw new BackupException(
+                    version == 0
+                            ? "the node has not joined its cluster yet; run 'aitta wait-healthy' first"
+                            : "the cluster has version " + version
+                                    + ", and this command needs version 5. Upgrade all nodes and run"
+                                    + " 'aitta upgrade finalize', or use the 'aitta restore' of release 0.4.0");
+        }
     }
 
-    private RestoreProgress.Setup setup() {
-        return new RestoreProgress.Setup(repository.location(), target.clusterId(), options, saveProgressEveryBytes);
+    private RestorePlanner newPlanner() throws IOException {
+        return new RestorePlanner(
+                repository, options, (done, total) -> show(Phase.READ_LOG, done, total), warnings::add);
     }
 
-    private List<Plan> plansOf(RestorePlanner.Plan found) {
-        return found.tables().stream()
-                .map(table -> plan(table.table(), table.partitions(), table.parts()))
+    private Result restore(RestorePlanner planner, RestorePlanner.Plan plan, RestoreChoice choice) throws IOException {
+        var tables = plan.tables().stream()
+                .map(table -> RestoredTable.of(table, options))
                 .toList();
+        try {
+            ClusterData clusterData = clusterDataOf(plan);
+            var before = TargetTables.of(target);
+            var pending = before.prepare(tables, choice, warnings::add);
+            var loads = new RestoreLoads(target, choice, pending, meter, () -> stopped);
+            replaceTables(loads, pending, before, choice);
+            try {
+                var restored = tables.stream()
+                        .map(table -> complete(
+                                table, loads.generationOf(table).orElseGet(() -> before.existing(table.name()))))
+                        .toList();
+                var users = restoreClusterData(plan.backup(), clusterData, tables);
+                tables.forEach(this::awaitIndexes);
+                return new Result(
+                        plan.backup().number(),
+                        plan.logUntilMillis(),
+                        restored,
+                        meter.keys() - loads.count(RowEncoder::expiredButWritten),
+                        meter.bytes(),
+                        loads.count(RowEncoder::expiredKeys),
+                        tables.size() - pending.size(),
+                        clusterData.scripts().size(),
+                        users.restored(),
+                        users.leftOut(),
+                        warnings());
+            } catch (RuntimeException failure) {
+                warnings.add(
+                        "the restore is incomplete: all tables are replaced, but learners, scripts and users may be missing,"
+                                + " and search indexes may not be built yet. Repeat the command with --resume");
+                throw failure;
+            }
+        } catch (BackupException.Corrupt corrupt) {
+            throw new BackupException.Corrupt(corrupt.getMessage() + planner.adviceForCorrupt(plan));
+        } catch (LoadException failure) {
+            throw new BackupException(Exceptions.messageOf(failure), failure);
+        }
     }
 
-    private void showBatches(long read, long all) {
-        done = read;
-        total = all;
-        advance(0);
-    }
-
-    private ClusterData clusterData(Manifest manifest, Optional<ClusterData> logged) throws IOException {
+    private ClusterData clusterDataOf(RestorePlanner.Plan plan) throws IOException {
         if (options.scope().tablesOnly()) {
             return ClusterData.NONE;
         }
-        return logged.isPresent() ? logged.get() : ClusterData.of(repository, manifest);
+        return plan.clusterData().isPresent() ? plan.clusterData().get() : ClusterData.of(repository, plan.backup());
     }
 
-    private Result restore(
-            RestorePlanner.Plan found,
-            List<Plan> plans,
-            ClusterData clusterData,
-            InstantSource clock,
-            RestoreProgress progress)
+    private void replaceTables(
+            RestoreLoads loads, List<RestoredTable> pending, TargetTables before, RestoreChoice choice)
             throws IOException {
-        var manifest = found.backup();
-        omissions.ofScope(
-                manifest, options.scope(), plans.stream().map(Plan::as).toList());
-        // The cluster may reject a table, so all are created or altered before any loses its data.
-        var restored = plans.stream().map(this::prepare).toList();
-        var readBack = new ReadBack(target, clock);
-        progress.saveStart();
-        totals = progress.totals();
-        writeAll(plans, clock, readBack, progress);
-        var users = new UserRestore(target, warnings::add, this::checkStopped);
+        boolean hasRows = before.hasLoadOf(choice);
+        boolean isSwitching = before.hasTableOf(choice);
         try {
-            readAll(plans, readBack);
-            for (var script : clusterData.scripts()) {
-                checkStopped();
-                target.storeScript(script);
+            loads.begin(before.tables());
+            hasRows = true;
+            loads.fill(repository.storage(), options.temporary());
+            if (!choice.overwrite()) {
+                // Each switch checks this too, but by then other tables may be replaced.
+                var now = TargetTables.of(target);
+                pending.forEach(table -> now.requireStillEmpty(table.name()));
             }
-            // Restore the users last, so that applications are kept out until their data is there.
-            users.restore(clusterData.users(), manifest.clusterId());
-            if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
-                omissions.ofUsers(clusterData.users());
-            }
-        } catch (RuntimeException failure) {
-            warnings.add("the restore is incomplete: all keys are written, but they may be unchecked, and scripts and"
-                    + " users may be missing. " + progress.advice());
+            isSwitching = true;
+            loads.switchAll();
+        } catch (IOException | RuntimeException failure) {
+            String state = isSwitching
+                    ? "up to " + (pending.size() - loads.switched()) + " of its tables are not replaced"
+                    : "no table was changed";
+            warnings.add("the restore is incomplete: " + state + ". " + cleanUp(loads, choice, failure, hasRows));
             throw failure;
         }
-        progress.end();
-        readBack.check();
-        return new Result(
-                manifest.number(),
-                found.logUntilMillis(),
-                restored,
-                totals.written(),
-                totals.bytes(),
-                totals.leftOut(),
-                totals.written() - readBack.comparedKeys(),
-                clusterData.scripts().size(),
-                users.restored(),
-                users.leftOut(),
-                warnings());
     }
 
-    private void writeAll(List<Plan> plans, InstantSource clock, ReadBack readBack, RestoreProgress progress)
-            throws IOException {
-        begin(Phase.WRITE, plans.stream().mapToLong(Plan::bytes).sum());
-        for (int i = 0; i < plans.size(); i++) {
-            Plan plan = plans.get(i);
+    /** Cancels the loads unless resuming them makes sense, and returns what the user can do. */
+    private String cleanUp(RestoreLoads loads, RestoreChoice choice, Exception failure, boolean hasRows) {
+        try {
+            boolean isPermanent = failure instanceof AittaException.Rejected rejected
+                    ? !hasRows
+                            || rejected.reason() == ErrorReason.MALFORMED_REQUEST
+                            // After a switch, the conflict may be with another command that is completing the same
+                            // restore.
+                            || rejected.reason() == ErrorReason.LOAD_CONFLICT
+                                    && !TargetTables.of(target).hasTableOf(choice)
+                    : failure instanceof BackupException.Corrupt || failure instanceof LoadException.Permanent;
+            if (!isPermanent) {
+                return "Its loads take disk space until you run 'aitta table cancel-load' for each table, or repeat the command with --resume";
+            }
+            loads.cancelAll();
+            return "It cannot be resumed, so its loads were cancelled";
+        } catch (AittaException alsoFailed) {
+            return "Its loads could not be cancelled: " + alsoFailed.getMessage()
+                    + ". 'aitta check' lists them, and 'aitta table cancel-load' removes them";
+        }
+    }
+
+    /** Gives a replaced table its learners, and names what it lacks. */
+    private Restored complete(RestoredTable table, Table now) {
+        TableBackup backup = table.backup();
+        if (backup.options().getOrderedIndex() && !table.getsOrderedIndex()) {
+            warnings.add("table '" + table.name()
+                    + "' gets no ordered index, because a sharded or split table cannot be created with one");
+        }
+        if (now.getReplicas() < backup.replicas()) {
+            warnings.add("table '" + table.name() + "' has " + now.getReplicas() + " replicas here, it had "
+                    + backup.replicas() + "; 'aitta table set-replicas' changes that");
+        }
+        backup.learners().forEach((zone, count) -> {
             try {
-                write(plan, clock, readBack.of(plan.as()), progress);
-            } catch (IOException | RuntimeException failure) {
-                warnings.add("the restore is incomplete: it has written " + i + " of " + plans.size()
-                        + " tables, and table '" + plan.as() + "' may lack keys. " + progress.advice());
-                throw failure;
-            }
-        }
-        progress.saveNow();
-        if (readBack.expiredFields() > 0) {
-            warnings.add(readBack.expiredFields() + " fields of hashes are left out, because they have expired");
-        }
-    }
-
-    private void readAll(List<Plan> plans, ReadBack readBack) {
-        begin(Phase.READ_BACK, totals.bytes());
-        for (Plan plan : plans) {
-            if (plan.exists() || totals.written() > 0) {
-                readBack.compare(plan.as(), bytes -> advance(Math.min(bytes, total - done)));
-            }
-        }
-        // The size of a row includes its key, and a collection is read in other parts than it was written in.
-        advance(total - done);
-    }
-
-    private Plan plan(TableBackup table, int partitions, List<Part> parts) {
-        String as = options.as().orElse(table.name());
-        return new Plan(table, partitions, as, target.table(as).isPresent(), parts);
-    }
-
-    /** Checks that no existing data would be lost, and that the table can take the search indexes. */
-    private void checkTarget(Plan plan) {
-        int partitions = target.table(plan.as())
-                .map(Table::getPartitions)
-                .orElse(plan.table().sharded() ? options.partitions().orElse(1) : 1);
-        if (partitions > 1 && !plan.table().indexes().isEmpty()) {
-            throw new BackupException("the table '" + plan.table().name() + "' has search indexes, which need one"
-                    + " partition, but '" + plan.as() + "' would have " + partitions
-                    + "; restore it to a new table with --as, and without --partitions");
-        }
-        if (!options.overwrite() && hasData(plan)) {
-            throw new BackupException("the table '" + plan.as()
-                    + "' has data; --overwrite removes it first, --as restores to another table, and --resume"
-                    + " continues an interrupted restore");
-        }
-    }
-
-    private void verify(List<Plan> plans) throws IOException {
-        var files = new LinkedHashMap<String, BackupFile>();
-        plans.stream()
-                .flatMap(Plan::files)
-                .forEach(
-                        stored -> files.put(stored.name(stored.file().segments().get(0)), stored));
-        begin(
-                Phase.VERIFY,
-                files.values().stream()
-                        .mapToLong(stored -> stored.file().bytes())
-                        .sum());
-        for (BackupFile stored : files.values()) {
-            ChunkReader.verify(repository.storage(), stored, this::advance);
-        }
-    }
-
-    private boolean hasData(Plan plan) {
-        return plan.exists() && !target.isEmpty(plan.as());
-    }
-
-    /**
-     * Computes all rows without writing them. Only that shows whether the changes can be replayed, whether the
-     * temporary directory is usable and large enough, and which sizes the cluster must accept.
-     */
-    private void dryRun(List<Plan> plans, InstantSource clock) throws IOException {
-        var keyBytes = new AtomicInteger(1);
-        var valueBytes = new AtomicInteger();
-        var measuring = BackupRows.unlessExpired(
-                (key, row) -> {
-                    keyBytes.accumulateAndGet(row.key().size(), Math::max);
-                    valueBytes.accumulateAndGet(row.largestItemBytes(), Math::max);
-                    return CompletableFuture.completedStage(true);
-                },
-                clock);
-        begin(Phase.DRY_RUN, plans.stream().mapToLong(Plan::bytes).sum());
-        for (Plan plan : plans) {
-            pump(rowsOf(plan), measuring, newWindow(), now -> {});
-        }
-        for (Plan plan : plans) {
-            if (plan.exists()) {
-                target.checkWrite(plan.as(), keyBytes.get(), valueBytes.get());
-            }
-        }
-    }
-
-    private static boolean hasValueLimit(Plan plan) {
-        return plan.table().options().getMaxValueBytes() != 0;
-    }
-
-    private Restored prepare(Plan plan) {
-        TableBackup table = plan.table();
-        var existing = target.table(plan.as());
-        int partitions =
-                table.sharded() || plan.partitions() > 1 ? options.partitions().orElse(plan.partitions()) : 1;
-        int replicas;
-        omissions.ofTable(plan.as(), table, partitions, existing);
-        if (existing.isEmpty()) {
-            replicas = Math.max(1, Math.min(table.replicas(), target.nodes()));
-            target.create(plan.as(), table, partitions, replicas);
-        } else {
-            partitions = existing.get().getPartitions();
-            replicas = existing.get().getReplicas();
-            target.alter(plan.as(), table);
-            if (partitions > options.partitions().orElse(partitions)) {
-                warnings.add("table '" + plan.as() + "' exists, so it keeps its " + partitions
-                        + " partitions; 'aitta table merge' returns it to one");
-            }
-        }
-        if (replicas < table.replicas()) {
-            warnings.add("table '" + plan.as() + "' has " + replicas + " replicas here, it had " + table.replicas()
-                    + "; 'aitta table set-replicas' changes that");
-        }
-        table.learners().forEach((zone, count) -> restoreLearners(plan.as(), zone, count));
-        return new Restored(table.name(), plan.as(), partitions, replicas, table.replicas());
-    }
-
-    /**
-     * Sets a table's learners in one zone. A rejection is only a warning: this cluster may lack the zone, which is no
-     * reason not to restore the data.
-     */
-    private void restoreLearners(String table, String zone, int count) {
-        try {
-            target.setLearners(table, zone, count);
-        } catch (AittaException.Rejected rejected) {
-            warnings.add("table '" + table + "' does not get its learners in zone '" + zone + "': "
-                    + rejected.getMessage() + "; 'aitta table set-learners' adds them later");
-        }
-    }
-
-    private void write(Plan plan, InstantSource clock, ValueDigest digest, RestoreProgress progress)
-            throws IOException {
-        checkStopped();
-        if (hasValueLimit(plan)) {
-            // The limit may have been lowered after larger values were written, so disable it until they are restored.
-            target.alter(plan.as(), plan.table().withoutMaxValueBytes());
-        }
-        try {
-            if (!progress.hasBegun(plan.as())) {
-                if (progress.overwrites() && plan.exists()) {
-                    target.flush(plan.as());
-                }
-                progress.beginTable(plan.as());
-            }
-            // The indexes come before the keys, because a table without an index might split while it is filled.
-            if (!plan.table().indexes().isEmpty()) {
-                target.createIndexes(plan.as(), plan.table().indexes());
-            }
-            var window = newWindow();
-            var sink =
-                    BackupRows.unlessExpired((key, row) -> target.write(plan.as(), row, key.expiresAtMillis()), clock);
-            // The pump may pass a row to the sink more than once, so the digest takes it from the source.
-            Pump.Source<BackupRows.Key> rows = (from, pump) -> rowsOf(plan).forEach((key, row) -> {
-                digest.add(row, key.expiresAtMillis());
-                progress.write(key, row, pump, window);
-            });
-            progress.endTable(pump(rows, sink, window, now -> {
-                totals = progress.totals().plus(now);
-                advance(0);
-            }));
-            totals = progress.totals();
-        } finally {
-            if (hasValueLimit(plan)) {
-                target.alter(plan.as(), plan.table());
-            }
-        }
-    }
-
-    private BackupRows rowsOf(Plan plan) {
-        return new BackupRows(events -> {
-            for (Part part : plan.parts()) {
-                new ChangeReplay(repository.storage(), options.temporary(), part, this::advance).run(events);
+                target.setLearners(table.name(), zone, count);
+            } catch (AittaException.Rejected rejected) {
+                // This cluster may lack the zone.
+                warnings.add("table '" + table.name() + "' does not get its learners in zone '" + zone + "': "
+                        + rejected.getMessage() + "; 'aitta table set-learners' adds them later");
             }
         });
+        return new Restored(backup.name(), table.name(), now.getPartitions(), now.getReplicas(), backup.replicas());
     }
 
-    private static WriteWindow<Boolean> newWindow() {
-        return new WriteWindow<>(Pump.MAX_ROWS, TRIES);
+    private UserRestore restoreClusterData(Manifest manifest, ClusterData data, List<RestoredTable> tables) {
+        var omissions = new Omissions(target, warnings::add);
+        omissions.ofScope(
+                manifest,
+                options.scope(),
+                tables.stream().map(RestoredTable::name).toList());
+        for (var script : data.scripts()) {
+            checkStopped();
+            target.storeScript(script);
+        }
+        // Restore the users last, so that applications are kept out until their data is there.
+        var users = new UserRestore(target, warnings::add, this::checkStopped);
+        users.restore(data.users(), manifest.clusterId());
+        if (!options.scope().tablesOnly() && !manifest.scope().tablesOnly()) {
+            omissions.ofUsers(data.users());
+        }
+        return users;
     }
 
-    /** Sends all rows of a table to {@code sink}. Any failure aborts this. */
-    private Totals pump(
-            Pump.Source<BackupRows.Key> rows,
-            Pump.Sink<BackupRows.Key> sink,
-            WriteWindow<Boolean> window,
-            Consumer<Totals> afterRow)
-            throws IOException {
-        var pump = new Pump<BackupRows.Key>(
-                sink,
-                window,
-                Checkpoint.none(),
-                failure -> {
-                    throw failure.cause().orElseThrow();
-                },
-                afterRow.andThen(now -> checkStopped()));
-        pump.run(rows);
-        return pump.totals();
+    private void awaitIndexes(RestoredTable table) {
+        target.awaitIndexes(
+                table.name(),
+                table.backup().indexes(),
+                share -> show(Phase.BUILD_INDEXES, (long) (share * INDEX_PROGRESS_STEPS), INDEX_PROGRESS_STEPS));
+    }
+
+    private void show(Phase phase, long done, long total) {
+        meter.show(phase, done, total);
+        checkStopped();
     }
 
     private void checkStopped() {
         if (stopped) {
-            throw new BackupException(
-                    phase == Phase.WRITE || phase == Phase.READ_BACK
-                            ? "the restore was stopped and is incomplete"
-                            : "the restore was stopped before it had changed anything");
+            throw new BackupException("the restore was stopped");
         }
-    }
-
-    private void begin(Phase next, long bytes) {
-        phase = next;
-        done = 0;
-        total = bytes;
-    }
-
-    private void advance(long fileBytes) {
-        done += fileBytes;
-        listener.accept(new State(phase, totals.written(), totals.bytes(), done, total));
-        checkStopped();
-    }
-
-    /** Reads the cluster's time once, and advances it by the monotonic clock. */
-    private InstantSource clusterClock() {
-        Instant start = target.now();
-        long startNanos = System.nanoTime();
-        return () -> start.plusNanos(System.nanoTime() - startNanos);
     }
 }

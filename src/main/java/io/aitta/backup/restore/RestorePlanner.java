@@ -90,7 +90,7 @@ final class RestorePlanner implements Closeable {
     }
 
     /** Plans the state that an interrupted restore has chosen, whatever has been backed up since. */
-    Plan planAgain(RestoreProgress.Choice choice) throws IOException {
+    Plan planAgain(RestoreChoice choice) throws IOException {
         Long lastBatch = choice.lastBatch();
         var head = lastBatch == null ? Optional.<Head>empty() : head();
         if (catalog.backup(choice.backup()).isEmpty() || (lastBatch != null && head.isEmpty())) {

@@ -44,7 +44,7 @@ final class ScratchDirectory implements AutoCloseable {
      *
      * @throws BackupException if the temporary directory cannot be used
      */
-    static ScratchDirectory create(Path parent) {
+    static synchronized ScratchDirectory create(Path parent) {
         try {
             RocksDbLibrary.load(parent);
             var scratch = new ScratchDirectory(Files.createTempDirectory(parent, PREFIX));
@@ -93,10 +93,13 @@ final class ScratchDirectory implements AutoCloseable {
     /** Deletes the directory. */
     @Override
     public void close() throws IOException {
-        try (lock) {
-            Directories.delete(directory);
-        } catch (UncheckedIOException e) {
-            throw e.getCause();
+        // Another thread must not take the half-deleted directory for an abandoned one.
+        synchronized (ScratchDirectory.class) {
+            try (lock) {
+                Directories.delete(directory);
+            } catch (UncheckedIOException e) {
+                throw e.getCause();
+            }
         }
     }
 }

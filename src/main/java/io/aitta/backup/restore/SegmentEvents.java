@@ -9,10 +9,11 @@ import io.aitta.proto.v1.Event;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.Iterator;
+import java.util.List;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Reads either the rows or the changes of a partition's file, across its segments. Not thread-safe. */
+/** Reads either the rows or the changes of a partition's file, across its segments, and verifies each at its end. Not thread-safe. */
 final class SegmentEvents implements EventReader {
     private final BackupStorage storage;
     private final BackupFile stored;
@@ -31,12 +32,33 @@ final class SegmentEvents implements EventReader {
 
     /** @param progress receives the size of each record in the file */
     SegmentEvents(BackupStorage storage, BackupFile stored, boolean changes, LongConsumer progress) {
+        this(storage, stored, segmentsOf(stored, changes), progress);
+    }
+
+    SegmentEvents(BackupStorage storage, BackupFile stored, List<Segment> segments, LongConsumer progress) {
         this.storage = storage;
         this.stored = stored;
-        this.segments = stored.file().segments().stream()
-                .filter(one -> one.changes() == changes)
-                .iterator();
+        this.segments = segments.iterator();
         this.progress = progress;
+    }
+
+    static List<Segment> segmentsOf(BackupFile stored, boolean changes) {
+        return stored.file().segments().stream()
+                .filter(one -> one.changes() == changes)
+                .toList();
+    }
+
+    /** The segment of the last event; the last segment after the end. */
+    Segment segment() {
+        return segment;
+    }
+
+    /** Verifies the open segment, if there is one, and closes it. */
+    void verifyRest() throws IOException {
+        if (reader != null) {
+            reader.verifyRest(segment);
+            close();
+        }
     }
 
     @Override
@@ -54,7 +76,7 @@ final class SegmentEvents implements EventReader {
             progress.accept(reader.position() - reportedBytes);
             reportedBytes = reader.position();
             if (record == null) {
-                close();
+                verifyRest();
             } else {
                 events = record.iterator();
             }

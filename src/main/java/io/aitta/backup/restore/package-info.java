@@ -1,11 +1,15 @@
 /**
- * Restores tables from a backup. Start with {@link io.aitta.backup.restore.Restore}, which verifies the files that
- * {@code RestorePlanner} has chosen, and writes their rows to a {@code RestoreTarget}. {@code ChangeReplay} computes a
- * partition's rows from a full backup and the later changes. {@code StagedLog} first sorts the log of a continuous
- * backup by partition, and {@code TransactionCut} ends it where no transaction is divided.
- * {@link io.aitta.backup.restore.RowsAtCut} serves an export from a full backup.
- * {@link io.aitta.backup.restore.RestoreDrill} does the same without a cluster, and compares the
- * result with the digests of a later full backup. {@code ReadBack} compares the restored tables with what was written,
- * and {@code Omissions} names what a restore keeps or cannot set.
+ * Restores tables from a backup. Start with {@link io.aitta.backup.restore.Restore}, which loads the files that
+ * {@code RestorePlanner} has chosen into new generations of the tables, and then switches to them.
+ *
+ * <ul>
+ *   <li>{@code StagedLog} sorts the log of a continuous backup by partition, and {@code TransactionCut} ends it where no transaction
+ *       is divided.
+ *   <li>{@code ChangeReplay} computes the keys that have changed since the full backup.
+ *   <li>{@code StoredRows} merges them into the other rows, which it copies without decoding them, for a {@code TableLoader}.
+ *   <li>{@link io.aitta.backup.restore.RestoreDrill} computes the same rows without a cluster, and compares them with the digests of a
+ *       later full backup.
+ *   <li>{@link io.aitta.backup.restore.RowsAtCut} serves an export from a full backup.
+ * </ul>
  */
 package io.aitta.backup.restore;

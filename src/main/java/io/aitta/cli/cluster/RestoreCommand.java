@@ -34,21 +34,20 @@ import picocli.CommandLine.Parameters;
         name = "restore",
         description = {
             "Restores the tables, scripts and users of a backup, or one table, into the cluster.",
-            "This can be another cluster, with other numbers of partitions. Missing tables are created "
-                    + "with their old options. A table that has data is rejected, unless --overwrite allows the "
+            "This can be another cluster, with other numbers of partitions. Tables get "
+                    + "their old options and search indexes. A table that has data is rejected, unless --overwrite allows the "
                     + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
             "Users are restored only into another cluster, and never replace a user of the same name. The exit "
                     + "code is 1 if everything else is restored, but that cluster has rejected a user.",
-            "All files are verified first. If one is corrupt, nothing is written. Before --overwrite deletes anything, "
-                    + "a dry run computes all keys and checks that the cluster accepts their sizes. If the log of a "
-                    + "continuous backup lacks changes that are needed, the command fails, and names a state that can be restored.",
-            "At the end, the tables are read back. The exit code is 3 if one differs from what was written, so keep "
-                    + "clients from writing to them. A warning names whatever is left out or kept.",
+            "Each table is loaded beside the existing one, so the nodes need space for both. No table is replaced until all are "
+                    + "loaded and verified, so a corrupt file changes nothing. If the log of a continuous backup lacks changes that "
+                    + "are needed, the command fails, and names a state that can be restored.",
+            "At the end, the command waits until the search indexes are built. A warning names whatever is left out or kept.",
             BackupCommand.S3_HELP
         },
         footerHeading =
                 """
-        JSON: {"number","log_until_millis","rows","bytes","expired","not_compared","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
+        JSON: {"number","log_until_millis","rows","bytes","expired","replaced_earlier","scripts","users","users_left_out","warnings":[..],"millis","tables":[{"table","as","partitions",\
         "replicas","replicas_before"}]}
         """,
         footer = {
@@ -83,17 +82,23 @@ final class RestoreCommand extends AdminCliCommand {
             names = "--partitions",
             paramLabel = "N",
             description =
-                    "The number of partitions of new tables that were sharded or split, 1 to 256 (default: as before). "
-                            + "An existing table keeps its partitions: see 'aitta table merge'.")
+                    "The number of partitions, 1 to 256 (default: as in the backup). Without --table, it applies only to tables "
+                            + "that were sharded or split.")
     private @Nullable Integer partitions;
 
-    @Option(names = "--overwrite", description = "Delete the data of existing tables.")
+    @Option(
+            names = "--overwrite",
+            description =
+                    "Replace tables that have data. They serve clients until the switch. Without --resume, this also cancels "
+                            + "an unfinished restore of them.")
     private boolean overwrite;
 
     @Option(
             names = "--resume",
-            description = "Continue a restore that has failed, or was stopped or killed. It needs the same options, "
-                    + "and restores the same state, even if the backup has gone on since.")
+            description =
+                    "Continue a restore that has failed, or was stopped or killed. It works on any machine, needs the "
+                            + "same options, and restores the same state, even if the backup has gone on since. The exit code is 1 if all "
+                            + "tables had been replaced already.")
     private boolean resume;
 
     @Option(names = "--tables-only", description = "Leave out users and scripts.")
@@ -103,8 +108,7 @@ final class RestoreCommand extends AdminCliCommand {
             names = "--temp-dir",
             paramLabel = "DIR",
             description =
-                    "Where keys with later changes are assembled, one partition at a time, where the "
-                            + "log of a continuous backup is sorted, and where the progress is saved for --resume (default: /tmp).")
+                    "Where the log of a continuous backup, the keys with later changes, and expiry times are sorted (default: /tmp).")
     private Path temporary = Restore.Options.DEFAULT.temporary();
 
     @Mixin
@@ -153,13 +157,13 @@ final class RestoreCommand extends AdminCliCommand {
         }
     }
 
-    static void show(ProgressMixin progress, Restore.State now) {
+    private static void show(ProgressMixin progress, Restore.State now) {
         switch (now.phase()) {
             case READ_LOG -> progress.update(now.done(), now.total(), () -> "reading the log of changes");
-            case VERIFY -> progress.update(now.done(), now.total(), () -> "verifying the backup");
-            case DRY_RUN -> progress.update(now.done(), now.total(), () -> "dry run");
-            case WRITE -> progress.update(now.rows(), now.bytes(), now.done(), now.total());
-            case READ_BACK -> progress.update(now.done(), now.total(), () -> "reading the tables back");
+            case LOAD -> progress.update(now.rows(), now.bytes(), now.done(), now.total());
+            case VERIFY -> progress.update(now.done(), now.total(), () -> "verifying the replicas");
+            case SWITCH -> progress.update(now.done(), now.total(), () -> "replacing the tables");
+            case BUILD_INDEXES -> progress.update(now.done(), now.total(), () -> "building the search indexes");
         }
     }
 
@@ -175,6 +179,13 @@ final class RestoreCommand extends AdminCliCommand {
 
     private int report(Restore.Result result, Duration took) {
         result.warnings().forEach(this::warn);
+        // The cluster does not know whether that restore was interrupted, or a later one before it had begun its loads.
+        boolean hasLoadedNothing = result.replacedEarlier() == result.tables().size();
+        if (hasLoadedNothing) {
+            warn(
+                    "no keys were loaded: the last restore with these options had replaced all its tables, and is complete now."
+                            + " To replace them again, use --overwrite instead of --resume");
+        }
         printResult(
                 "restored " + result.rows() + " keys, " + ByteSizes.approximate(result.bytes()) + ", of "
                         + Text.count(result.tables().size(), "table")
@@ -186,12 +197,13 @@ final class RestoreCommand extends AdminCliCommand {
                                 : "")
                         + (result.usersLeftOut() > 0 ? ", left out " + Text.count(result.usersLeftOut(), "user") : "")
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "")
-                        + (result.notCompared() > 0
-                                ? ", did not compare " + result.notCompared() + " that expire soon"
+                        + (result.replacedEarlier() > 0
+                                ? ", not counting the keys of " + Text.count(result.replacedEarlier(), "table")
+                                        + " replaced earlier"
                                 : "")
                         + ", in "
                         + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));
-        return result.usersLeftOut() > 0 ? ExitStatus.INCOMPLETE : ExitStatus.DONE;
+        return result.usersLeftOut() > 0 || hasLoadedNothing ? ExitStatus.INCOMPLETE : ExitStatus.DONE;
     }
 }

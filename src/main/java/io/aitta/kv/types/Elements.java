@@ -59,7 +59,7 @@ public final class Elements {
     static final int FEW_ROWS = 128;
 
     /** Each tombstone repeats the key, so fewer rows are deleted one by one if the key has more than 1 KiB. */
-    private static final int FEW_ROWS_KEY_BYTES = FEW_ROWS << 10;
+    static final int FEW_ROWS_KEY_BYTES = FEW_ROWS << 10;
 
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 

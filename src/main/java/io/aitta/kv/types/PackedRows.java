@@ -5,8 +5,11 @@ import static com.google.common.base.Preconditions.checkArgument;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +56,35 @@ public final class PackedRows {
     /** A small JSON document is one row, which every write logs anyway, so packing costs it less. */
     static int maxBytes(ValueType type) {
         return type == ValueType.VALUE_TYPE_JSON ? 2 * MAX_BYTES : MAX_BYTES;
+    }
+
+    /**
+     * Whether a collection with these rows is small enough to be packed. One with a very long key is not, because the request
+     * that unpacks it repeats the key in each row.
+     *
+     * @param bytes the size of all names and values
+     */
+    public static boolean fits(ValueType type, ByteString key, long rows, long bytes) {
+        return supports(type)
+                && bytes + rows * LENGTHS_BYTES <= maxBytes(type)
+                && rows * key.size() <= Elements.FEW_ROWS_KEY_BYTES;
+    }
+
+    /** Encodes the rows of a small collection, which are in the order of their stored names. */
+    public static ByteString pack(List<HashField> rows) {
+        int size = 0;
+        for (HashField row : rows) {
+            size += LENGTHS_BYTES + row.getName().size() + row.getValue().size();
+        }
+        checkArgument(size <= Character.MAX_VALUE, "%s bytes cannot be packed", size);
+        var packed = ByteBuffer.allocate(size);
+        for (HashField row : rows) {
+            packed.putShort((short) row.getName().size())
+                    .putShort((short) row.getValue().size());
+            row.getName().copyTo(packed);
+            row.getValue().copyTo(packed);
+        }
+        return UnsafeByteOperations.unsafeWrap(packed.array());
     }
 
     /** Whether a key's row is the header of a packed collection. */

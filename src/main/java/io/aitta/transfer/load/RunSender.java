@@ -68,7 +68,7 @@ final class RunSender implements RowSink, AutoCloseable {
 
     private void requireSameSource(boolean isSame) {
         if (!isSame) {
-            throw new LoadException(
+            throw new LoadException.Permanent(
                     "the data differs from what the interrupted command has loaded; run 'aitta table cancel-load "
                             + address.getTable() + "', and start again");
         }

@@ -1,6 +1,9 @@
 package io.aitta.transfer.load;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Ascii;
+import com.google.common.collect.Iterables;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
@@ -18,12 +21,15 @@ import io.aitta.proto.v1.LoadRequest;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.RowTotals;
 import io.aitta.proto.v1.TableLoad;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -54,6 +60,9 @@ public final class TableLoader {
          */
         void write(SlotRange slots, RowSink sink) throws IOException;
     }
+
+    /** A source that one thread reads from front to back: each range of slots directly follows the previous one. */
+    public interface SequentialSource extends Source, Closeable {}
 
     /** Is called by several threads, but by one at a time. */
     public interface Listener {
@@ -96,6 +105,11 @@ public final class TableLoader {
         return load;
     }
 
+    /** Throws if the load was stopped or has failed. For a source that works for long without writing a row, on any thread. */
+    public void checkRunning() {
+        workers.check();
+    }
+
     private LoadRequest id() {
         return LoadRequest.newBuilder()
                 .setTable(load.getTable().getName())
@@ -120,19 +134,79 @@ public final class TableLoader {
         return verify(expected);
     }
 
+    /**
+     * Like {@link #fill(Source)}, for rows in which a seek is expensive. Each thread loads adjacent partitions from one source.
+     *
+     * @param open returns the source of a range of slots, which is then read to its end unless the load fails
+     */
+    public RowTotals fillSequentially(Function<SlotRange, SequentialSource> open) throws IOException {
+        var expected = new ConcurrentHashMap<Integer, RowTotals>();
+        int threads = Math.min(MAX_PARALLEL_PARTITIONS, Runtime.getRuntime().availableProcessors());
+        try {
+            workers.forEach(load.getPartitionsList(), MAX_PARALLEL_PARTITIONS, partition -> {
+                var loaded = append(partition, addressOf(partition));
+                if (loaded.getIsComplete()) {
+                    expected.put(partition.getPartition(), loaded.getTotals());
+                }
+            });
+            workers.forEach(adjacentGroups(expected.keySet(), threads), threads, group -> {
+                try (var source = open.apply(slotsOf(group.get(0)).span(slotsOf(Iterables.getLast(group))))) {
+                    group.forEach(partition ->
+                            expected.put(partition.getPartition(), send(partition, progressOf(partition), source)));
+                } catch (IOException failure) {
+                    throw new UncheckedIOException(failure);
+                }
+            });
+        } catch (UncheckedIOException failure) {
+            throw failure.getCause();
+        } catch (AittaException failure) {
+            throw cancelIfDiskIsFull(failure);
+        }
+        return verify(expected);
+    }
+
+    /** Divides the incomplete partitions into one group for each thread, or into more if complete ones lie between them. */
+    private List<List<Partition>> adjacentGroups(Set<Integer> complete, int threads) {
+        int maxSize = (load.getPartitionsCount() - complete.size() + threads - 1) / threads;
+        var groups = new ArrayList<List<Partition>>();
+        int nextSlot = -1;
+        for (Partition partition : load.getPartitionsList()) {
+            if (!complete.contains(partition.getPartition())) {
+                if (partition.getFirstSlot() != nextSlot
+                        || Iterables.getLast(groups).size() == maxSize) {
+                    groups.add(new ArrayList<>());
+                }
+                Iterables.getLast(groups).add(partition);
+                nextSlot = partition.getLastSlot() + 1;
+            }
+        }
+        return groups;
+    }
+
+    private synchronized LoadProgress progressOf(Partition partition) {
+        return requireNonNull(progress.get(partition.getPartition()));
+    }
+
     private RowTotals fill(Partition partition, Source source) {
-        var address = AppendRunRequest.newBuilder()
+        var loaded = append(partition, addressOf(partition));
+        return loaded.getIsComplete() ? loaded.getTotals() : send(partition, loaded, source);
+    }
+
+    private AppendRunRequest addressOf(Partition partition) {
+        return AppendRunRequest.newBuilder()
                 .setTable(id().getTable())
                 .setGeneration(id().getGeneration())
                 .setPartition(partition.getPartition())
                 .build();
-        Function<AppendRunRequest, LoadProgress> append =
-                request -> report(partition, workers.retry(RETRY_TIME, () -> target.append(request)));
-        var loaded = append.apply(address);
-        if (loaded.getIsComplete()) {
-            return loaded.getTotals();
-        }
-        try (var sender = new RunSender(address, loaded.getTotals(), append, workers)) {
+    }
+
+    private LoadProgress append(Partition partition, AppendRunRequest request) {
+        return report(partition, workers.retry(RETRY_TIME, () -> target.append(request)));
+    }
+
+    private RowTotals send(Partition partition, LoadProgress loaded, Source source) {
+        try (var sender = new RunSender(
+                addressOf(partition), loaded.getTotals(), request -> append(partition, request), workers)) {
             source.write(slotsOf(partition), sender);
             return sender.finish();
         } catch (IOException failure) {
@@ -160,7 +234,7 @@ public final class TableLoader {
 
     private LoadException cancelBecause(String problem) {
         cancel();
-        return new LoadException(
+        return new LoadException.Permanent(
                 "the load of table '" + id().getTable() + "' was cancelled, and the table is unchanged: " + problem);
     }
 

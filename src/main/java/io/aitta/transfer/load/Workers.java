@@ -19,13 +19,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The threads and the retries of one load. The first failure, or a stop, ends all of them. Thread-safe. */
-final class Workers {
+public final class Workers {
     private static final Backoff BACKOFF_MILLIS = new Backoff(50, 2_000);
 
     private final BooleanSupplier isStopped;
     private final AtomicReference<@Nullable Throwable> firstFailure = new AtomicReference<>();
 
-    Workers(BooleanSupplier isStopped) {
+    public Workers(BooleanSupplier isStopped) {
         this.isStopped = isStopped;
     }
 
@@ -39,7 +39,7 @@ final class Workers {
     }
 
     /** Runs a task for each item, and waits until no task is running. Then throws the first failure, if there was one. */
-    <T> void forEach(Collection<T> items, int threads, Consumer<T> task) {
+    public <T> void forEach(Collection<T> items, int threads, Consumer<T> task) {
         var pool = newPool(threads);
         try {
             CompletableFuture.allOf(items.stream()

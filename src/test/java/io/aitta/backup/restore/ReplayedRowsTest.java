@@ -3,22 +3,21 @@ package io.aitta.backup.restore;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.SingleNodeFixture;
-import io.aitta.backup.BackupFixture;
 import io.aitta.common.ApiEnums;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.types.PackedRows;
+import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
-import io.aitta.transfer.Checkpoint;
-import io.aitta.transfer.Pump;
-import io.aitta.transfer.Totals;
 import java.nio.file.Path;
-import java.time.Clock;
-import java.time.Instant;
-import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,7 +26,7 @@ import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 
 /** Checks which hash fields remain when the changes in a backup are replayed. */
-class ReplayedRowsTest extends SingleNodeFixture {
+class ReplayedRowsTest {
     private static final long FUTURE = 9_000_000_000_000L;
 
     @TempDir
@@ -68,76 +67,53 @@ class ReplayedRowsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aRestoredHashGetsItsTimeToLiveWhenItHasItsFields() throws Exception {
-        rows.changeFields(fields("h", "a", "1"));
-        assertThat(rows.expire(event(Event.Kind.KIND_EXPIRY_CHANGED, "h")
-                        .setExpiresAtMillis(FUTURE)
-                        .build()))
-                .isTrue();
-        var totals = restoreAt(4_000);
-        assertThat(totals.written()).isEqualTo(1);
-        assertThat(BackupFixture.records("default", 0))
-                .flatMap(record -> record.getEvents().getEventsList())
-                .flatMap(Event::getFieldsList)
-                .isEqualTo(fields("h", "a", "1").getFieldsList());
-        assertThat(aitta.client()
-                        .table("default")
-                        .timeToLive("h")
-                        .await()
-                        .orElseThrow()
-                        .remaining())
-                .isPresent();
+    void aSmallHashIsPackedAndHasAnEntryInTheExpiryIndex() throws Exception {
+        rows.changeFields(fields("h", "b", "2", "a", "1"));
+        rows.expire(event(Event.Kind.KIND_EXPIRY_CHANGED, "h")
+                .setExpiresAtMillis(FUTURE)
+                .build());
+
+        var stored = storedAt(4_000);
+
+        assertThat(stored.keySet())
+                .containsExactly(RowLayout.value(bytes("h")), new RowLayout.ExpiryEntry(FUTURE, bytes("h")).rowKey());
+        var packed = new ArrayList<String>();
+        PackedRows.of(header(stored, "h"))
+                .forEach((name, value) -> packed.add(name.concat(value).toStringUtf8()));
+        assertThat(packed).containsExactly("a1", "b2");
+    }
+
+    @Test
+    void aLargeHashAndALargeStringHaveSeparateRows() throws Exception {
+        rows.changeFields(fields("h", "a", "1", "b", "x".repeat(PackedRows.MAX_BYTES), "c", "3"));
+        rows.set(event(Event.Kind.KIND_SET, "s")
+                .setValue(bytes("x".repeat(3 * Chunks.BYTES + 1)))
+                .build());
+
+        var stored = storedAt(0);
+
+        assertThat(stored).hasSize(2 + 3 + 4);
+        assertThat(PackedRows.separateRows(header(stored, "h"))).isEqualTo(3);
+        assertThat(PackedRows.separateRows(header(stored, "s"))).isEqualTo(4);
+        assertThat(Chunks.length(header(stored, "s"))).isEqualTo(3 * Chunks.BYTES + 1);
     }
 
     @Test
     void aKeyIsRestoredUntilTheMillisecondBeforeItExpires() throws Exception {
-        rows.set(event(Event.Kind.KIND_SET, "expired").setExpiresAtMillis(4_000).build());
-        rows.set(event(Event.Kind.KIND_SET, "alive").setExpiresAtMillis(4_001).build());
-        var totals = restoreAt(4_000);
-        assertThat(totals.written()).isEqualTo(1);
-        assertThat(totals.leftOut()).isEqualTo(1);
+        rows.set(event(Event.Kind.KIND_SET, "k").setExpiresAtMillis(4_001).build());
+
+        assertThat(header(storedAt(4_000), "k").getExpiresAtMillis()).isEqualTo(4_001);
+        assertThat(storedAt(4_001)).isEmpty();
     }
 
-    @Test
-    void keysExpireAtExactlyTheSameTimeHoweverLateTheirWritesArrive() throws Exception {
-        long now = aitta.client().clusterTime().await().toEpochMilli();
-        for (long expiry : new long[] {now - 1, FUTURE}) {
-            rows.set(event(Event.Kind.KIND_SET, "string" + expiry)
-                    .setExpiresAtMillis(expiry)
-                    .build());
-            rows.changeFields(fields("hash" + expiry, "a", "1").toBuilder()
-                    .setExpiresAtMillis(expiry)
-                    .build());
-        }
-        restoreAt(now - 60_000);
-        for (String type : List.of("string", "hash")) {
-            assertThat(expiryOf(type + FUTURE)).isEqualTo(FUTURE);
-            assertThat(expiryOf(type + (now - 1))).as("there is no such key").isEqualTo(-2);
-        }
+    private Map<byte[], byte[]> storedAt(long millis) throws Exception {
+        var stored = new TreeMap<byte[], byte[]>(Arrays::compareUnsigned);
+        rows.writeTo(new RowEncoder(1, millis), stored::put);
+        return stored;
     }
 
-    private static long expiryOf(String key) {
-        return aitta.client()
-                .table("default")
-                .execute("PEXPIRETIME", key)
-                .await()
-                .getInteger();
-    }
-
-    private Totals restoreAt(long millis) throws Exception {
-        var target = new RestoreTarget.ClientTarget(aitta.client(), BackupFixture.TIMEOUT);
-        var clock = Clock.fixed(Instant.ofEpochMilli(millis), ZoneOffset.UTC);
-        var sink = BackupRows.unlessExpired((key, row) -> target.write("default", row, key.expiresAtMillis()), clock);
-        var pump = new Pump<BackupRows.Key>(sink, Checkpoint.none(), failure -> false, totals -> {});
-        var events = new ArrayList<Event>();
-        rows.forEach(events::add);
-        var source = new BackupRows(into -> {
-            for (Event event : events) {
-                into.row(event);
-            }
-        });
-        assertThat(pump.run(source)).isTrue();
-        return pump.totals();
+    private static StoredValue header(Map<byte[], byte[]> stored, String key) throws Exception {
+        return StoredValue.parseFrom(stored.get(RowLayout.value(bytes(key))));
     }
 
     private List<String> told() throws Exception {

@@ -10,9 +10,7 @@ import io.aitta.backup.Manifest;
 import io.aitta.client.AittaClient;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.config.FileLocks;
-import io.aitta.proto.v1.CreateTableRequest;
-import io.aitta.proto.v1.SetRequest;
-import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.BeginLoadRequest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -82,29 +80,16 @@ class RestoreChecksTest extends BackupFixture {
     }
 
     @Test
-    void aTableThatCannotBeCreatedFailsTheRestoreBeforeDataIsChanged() {
+    void aTableWithoutSpaceFailsTheRestoreBeforeDataIsChanged() {
         dropTable("b");
         proxy.edit(
-                CreateTableRequest.class,
-                request -> request.toBuilder().setReplicas(99).build());
-        assertThatThrownBy(this::restore).hasMessageContaining("99");
+                BeginLoadRequest.class,
+                request -> request.getTable().equals("b")
+                        ? request.toBuilder().setEstimatedBytes(1L << 60).build()
+                        : request);
+        assertThatThrownBy(this::restore).hasMessageContaining("add capacity");
+        assertThat(target.tables().getLoadsList()).isEmpty();
         assertThat(content("a")).isEqualTo(before);
-    }
-
-    @Test
-    void aValueTooLargeForTheClusterFailsTheRestoreBeforeDataIsChanged() {
-        alterTable("a", TableOptions.newBuilder().setMaxValueBytes(200));
-        // As if the cluster's limit were below 1,000 bytes.
-        var tooLarge = ByteString.copyFrom(new byte[(16 << 20) + 1]);
-        proxy.edit(
-                SetRequest.class,
-                request -> request.getValue().size() < 1000
-                        ? request
-                        : request.toBuilder().setValue(tooLarge).build());
-        assertThatThrownBy(this::restore).hasMessageContaining("aitta.limits.value-bytes");
-        assertThat(content("a")).isEqualTo(before);
-        assertThat(target.table("a").orElseThrow().getOptions().getMaxValueBytes())
-                .isEqualTo(200);
     }
 
     @Test

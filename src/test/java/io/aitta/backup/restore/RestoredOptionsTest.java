@@ -64,7 +64,7 @@ class RestoredOptionsTest extends BackupFixture {
                         .setMaxValueBytes(0)
                         .setKeyspaceEvents("")
                         .setRedisMode(RedisMode.REDIS_MODE_AUTO)
-                        .setPipelineOrder(PipelineOrder.PIPELINE_ORDER_TABLE)
+                        .setOrderedIndex(false)
                         .build());
     }
 

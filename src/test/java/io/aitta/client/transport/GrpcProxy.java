@@ -15,6 +15,7 @@ import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.LoadsGrpc;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -133,6 +134,7 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
             for (var service : List.of(
                     KvGrpc.getServiceDescriptor(),
                     AdminGrpc.getServiceDescriptor(),
+                    LoadsGrpc.getServiceDescriptor(),
                     BackupGrpc.getServiceDescriptor())) {
                 var definition = ServerServiceDefinition.builder(service);
                 for (var method : service.getMethods()) {

@@ -49,11 +49,7 @@ public final class IndexDefinitions {
      * @throws AittaException.Unavailable if a build makes no progress for 10 minutes
      */
     public static void awaitBuilt(AittaTable table, List<List<String>> commands, DoubleConsumer progress) {
-        var indexes = commands.stream()
-                .filter(IndexDefinitions::isIndex)
-                .map(command -> command.get(1))
-                .toList();
-        var last = new Build(0, 0);
+        var indexes = namesOfIndexes(commands);var last = new Build(0, 0);
         long changedNanos = System.nanoTime();
         for (int polls = 0; !indexes.isEmpty(); polls++) {
             Build now = buildOf(table, indexes).orElse(last);
@@ -76,7 +72,9 @@ public final class IndexDefinitions {
         }
     }
 
-    /** @param indexes the sum of the indexes' shares that are built */
+    private static List<String> namesOfIndexes(List<List<String>> commands) { return commands.stream().filter(IndexDefinitions::isIndex).map(command -> command.get(1)).toList(); }
+
+/** @param indexes the sum of the indexes' shares that are built */
     private record Build(double indexes, long documents) {}
 
     /** Empty if the table is unavailable. */
@@ -84,7 +82,11 @@ public final class IndexDefinitions {
         double built = 0;
         long documents = 0;
         try {
-            for (String index : indexes) {
+            var existing = namesOfIndexes(read(table));
+for (String index : indexes) {
+if (!existing.contains(index)) {
+// A client has dropped it.
+built++; continue; }
                 var info = table.withConsistency(Consistency.STRONG)
                         .execute(bytesOf(List.of("FT.INFO", index)))
                         .await();
@@ -96,7 +98,8 @@ public final class IndexDefinitions {
                 documents += valueIn(info, "num_docs").getInteger();
             }
         } catch (AittaException failure) {
-            if (failure.retryAfter().isEmpty()) {
+            // A node may not know of a new table yet.
+if (failure.retryAfter().isEmpty() && failure.reason() != ErrorReason.TABLE_NOT_FOUND) {
                 throw failure;
             }
             return Optional.empty();

@@ -181,17 +181,9 @@ public final class RowWriter implements Pump.Sink<Object> {
 
     /** The command that writes a row of a collection. */
     public static List<ByteString> restorePart(Row row, boolean ifAbsent) {
-        return restorePart(row, row.remainingMillis().orElse(0), ifAbsent ? "NX" : "REPLACE");
-    }
-
-    private static List<ByteString> restorePart(Row row, long millis, String... options) {
-        var command =
-                new ArrayList<>(Element.of("RESTOREPART", row.key(), millis, ValueTypes.name(row.type()), row.offset())
-                        .items());
-        for (String option : options) {
-            command.add(ByteString.copyFromUtf8(option));
-        }
-        for (Element element : row.elements()) {
+        long millis = row.remainingMillis().orElse(0);
+var command = new ArrayList<>(Element.of("RESTOREPART", row.key(), millis, ValueTypes.name(row.type()), row.offset(), ifAbsent ? "NX" : "REPLACE").items());
+for (Element element : row.elements()) {
             command.add(ByteString.copyFromUtf8(Integer.toString(element.items().size())));
             command.addAll(element.items());
         }

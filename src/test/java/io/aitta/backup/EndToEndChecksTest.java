@@ -146,10 +146,11 @@ class EndToEndChecksTest extends BackupFixture {
                 .run();
     }
 
-    private Restore restore(RestoreTarget into) {
-        var options = new Restore.Options(
-                Scope.CLUSTER,
-                Optional.empty(),
+    private Restore restore(RestoreTarget into) { return restore(into, Scope.CLUSTER, Optional.empty()); }
+
+private Restore restoreCopy(RestoreTarget into) { return restore(into, Scope.of("t"), Optional.of("copy")); }
+
+private Restore restore(RestoreTarget into, Scope scope, Optional<String> as) { var options = new Restore.Options(scope, as,
                 OptionalInt.empty(),
                 OptionalLong.empty(),
                 OptionalLong.empty(),
@@ -204,8 +205,8 @@ class EndToEndChecksTest extends BackupFixture {
                 assertThat(drill.keys()).isGreaterThan(10);
                 // The restore is interrupted once, and its check must pass all the same.
                 var failing = failingAt(AppendRunRequest.class);
-                assertThatThrownBy(restore(failing)::run).hasMessage("interrupted");
-                assertThat(restore(target).resume().rows()).isGreaterThan(10);
+                assertThatThrownBy(restoreCopy(failing)::run).hasMessage("interrupted");
+                assertThat(restoreCopy(target).resume().rows()).isGreaterThan(10); dropTable("copy");
             }
         }
         assertThat(unused).isEmpty();

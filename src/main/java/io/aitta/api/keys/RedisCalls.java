@@ -1,4 +1,7 @@
 package io.aitta.api.keys;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
+import io.aitta.partition.replica.requests.Query;
 
 import static java.util.Objects.requireNonNull;
 
@@ -55,11 +58,14 @@ public record RedisCalls(
     /** The maximum length of an error message, which may quote an argument and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
+/** The one command on search indexes that is no data command. A restore and an import wait for a build with it. */
+private static final String INDEX_INFO = "ft.info";
+
     /** Whether a request needs the permission to write. */
     public static boolean mayWrite(ExecuteRequest request) {
         return find(request)
                 .map(command -> !command.isRead() && !command.name().equals("evalsha_ro"))
-                .orElse(true);
+                .orElseGet(() -> !isIndexInfo(request));
     }
 
     /** Whether a request needs the role admin for its table. */
@@ -105,8 +111,8 @@ public record RedisCalls(
 
     /** @throws ApiException if the request is invalid */
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request, Call call) {
-        var command = find(request)
-                .orElseThrow(() ->
+        if (isIndexInfo(request)) { return indexInfo(request, call); }
+var command = find(request).orElseThrow(() ->
                         invalid("'" + TextSanitizer.shortened(name(request)) + "' is not a Redis command on keys"));
         var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         return CompletableFuture.completedFuture(request)
@@ -119,7 +125,17 @@ public record RedisCalls(
                 });
     }
 
-    private static ApiException rejected(RedisException error) {
+    private static boolean isIndexInfo(ExecuteRequest request) { return request.getArgumentsCount() == 2 && name(request).equals(INDEX_INFO); }
+
+private CompletionStage<ExecuteResponse> indexInfo(ExecuteRequest request, Call call) {
+var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
+var query = new Query.Search(List.of(ByteString.copyFromUtf8(INDEX_INFO), request.getArguments(1)), true, checks.limits().requestBytes());
+return partitions.search(table.id(0), query, call.deadlineNanos()).thenApply(response -> {
+if (response instanceof Rejection rejection) { throw ApiException.of(rejection); }
+return response(routing.now().header(List.of()), ((SearchReply.Answered) response).reply());
+}); }
+
+private static ApiException rejected(RedisException error) {
         return error.reason() == ErrorReason.UPGRADE_NOT_FINALIZED
                 ? ApiException.of(error.reason(), error.withoutCode())
                 : invalid(Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."));

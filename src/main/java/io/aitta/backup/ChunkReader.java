@@ -133,8 +133,8 @@ public final class ChunkReader implements AutoCloseable {
         at += in.transferTo(new CheckedOutputStream(OutputStream.nullOutputStream(), whole));
         String crc = Long.toHexString(whole.getValue());
         if (at != expected.bytes() || !crc.equals(expected.crc32c())) {
-            throw new Corrupt("'" + file + "' does not match the manifest: it has " + at + " bytes with the checksum "
-                    + crc + " instead of " + expected.bytes() + " with " + expected.crc32c());
+            throw corrupt("unlike in the manifest, it has " + at + " bytes with the checksum " + crc + " instead of "
+                    + expected.bytes() + " with " + expected.crc32c());
         }
     }
 

@@ -49,7 +49,8 @@ public final class IndexDefinitions {
      * @throws AittaException.Unavailable if a build makes no progress for 10 minutes
      */
     public static void awaitBuilt(AittaTable table, List<List<String>> commands, DoubleConsumer progress) {
-        var indexes = namesOfIndexes(commands);var last = new Build(0, 0);
+        var indexes = namesOfIndexes(commands);
+        var last = new Build(0, 0);
         long changedNanos = System.nanoTime();
         for (int polls = 0; !indexes.isEmpty(); polls++) {
             Build now = buildOf(table, indexes).orElse(last);
@@ -72,9 +73,14 @@ public final class IndexDefinitions {
         }
     }
 
-    private static List<String> namesOfIndexes(List<List<String>> commands) { return commands.stream().filter(IndexDefinitions::isIndex).map(command -> command.get(1)).toList(); }
+    private static List<String> namesOfIndexes(List<List<String>> commands) {
+        return commands.stream()
+                .filter(IndexDefinitions::isIndex)
+                .map(command -> command.get(1))
+                .toList();
+    }
 
-/** @param indexes the sum of the indexes' shares that are built */
+    /** @param indexes the sum of the indexes' shares that are built */
     private record Build(double indexes, long documents) {}
 
     /** Empty if the table is unavailable. */
@@ -83,10 +89,12 @@ public final class IndexDefinitions {
         long documents = 0;
         try {
             var existing = namesOfIndexes(read(table));
-for (String index : indexes) {
-if (!existing.contains(index)) {
-// A client has dropped it.
-built++; continue; }
+            for (String index : indexes) {
+                if (!existing.contains(index)) {
+                    // A client has dropped it.
+                    built++;
+                    continue;
+                }
                 var info = table.withConsistency(Consistency.STRONG)
                         .execute(bytesOf(List.of("FT.INFO", index)))
                         .await();
@@ -99,7 +107,7 @@ built++; continue; }
             }
         } catch (AittaException failure) {
             // A node may not know of a new table yet.
-if (failure.retryAfter().isEmpty() && failure.reason() != ErrorReason.TABLE_NOT_FOUND) {
+            if (failure.retryAfter().isEmpty() && failure.reason() != ErrorReason.TABLE_NOT_FOUND) {
                 throw failure;
             }
             return Optional.empty();

@@ -182,8 +182,15 @@ public final class RowWriter implements Pump.Sink<Object> {
     /** The command that writes a row of a collection. */
     public static List<ByteString> restorePart(Row row, boolean ifAbsent) {
         long millis = row.remainingMillis().orElse(0);
-var command = new ArrayList<>(Element.of("RESTOREPART", row.key(), millis, ValueTypes.name(row.type()), row.offset(), ifAbsent ? "NX" : "REPLACE").items());
-for (Element element : row.elements()) {
+        var command = new ArrayList<>(Element.of(
+                        "RESTOREPART",
+                        row.key(),
+                        millis,
+                        ValueTypes.name(row.type()),
+                        row.offset(),
+                        ifAbsent ? "NX" : "REPLACE")
+                .items());
+        for (Element element : row.elements()) {
             command.add(ByteString.copyFromUtf8(Integer.toString(element.items().size())));
             command.addAll(element.items());
         }

@@ -1,5 +1,4 @@
 package io.aitta.backup;
-import io.aitta.kv.rows.Chunks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -11,6 +10,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.SetOptions;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -131,6 +131,8 @@ class BackupPropertyTest extends BackupFixture {
             };
             assertThat(backup().holdsAllData()).isEqualTo(goal == 4);
             assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).containsAllEntriesOf(content("t"));
+            // The log lacks the rows of a restored table, so the next backup would have to copy it.
+            dropTable("copy");
             IntStream.range(10, 30).forEach(i -> put("t", "key-" + i, "new"));
         }
         assertThat(((Increment) backup()).tables()).anyMatch(last -> last.partitions() == 14);
@@ -235,8 +237,11 @@ class BackupPropertyTest extends BackupFixture {
         new Restore(BackupRepository.in(root), later, options, state -> {}).run();
         assertThat(target.table("copy").orElseThrow().getPartitions()).isEqualTo(partitions);
         var restored = content("copy");
-// A chunked string is loaded even if it has expired. The node would hide it, if its clock really were ahead.
-restored.values().removeIf(row -> row.value().size() > Chunks.MAX_UNCHUNKED && row.hoursToLive() > 0 && row.hoursToLive() <= HOURS_LATER);
-return restored;
+        // A chunked string is loaded even if it has expired. The node would hide it, if its clock really were ahead.
+        restored.values()
+                .removeIf(row -> row.value().size() > Chunks.MAX_UNCHUNKED
+                        && row.hoursToLive() > 0
+                        && row.hoursToLive() <= HOURS_LATER);
+        return restored;
     }
 }

@@ -146,11 +146,18 @@ class EndToEndChecksTest extends BackupFixture {
                 .run();
     }
 
-    private Restore restore(RestoreTarget into) { return restore(into, Scope.CLUSTER, Optional.empty()); }
+    private Restore restore(RestoreTarget into) {
+        return restore(into, Scope.CLUSTER, Optional.empty());
+    }
 
-private Restore restoreCopy(RestoreTarget into) { return restore(into, Scope.of("t"), Optional.of("copy")); }
+    private Restore restoreCopy(RestoreTarget into) {
+        return restore(into, Scope.of("t"), Optional.of("copy"));
+    }
 
-private Restore restore(RestoreTarget into, Scope scope, Optional<String> as) { var options = new Restore.Options(scope, as,
+    private Restore restore(RestoreTarget into, Scope scope, Optional<String> as) {
+        var options = new Restore.Options(
+                scope,
+                as,
                 OptionalInt.empty(),
                 OptionalLong.empty(),
                 OptionalLong.empty(),
@@ -206,7 +213,8 @@ private Restore restore(RestoreTarget into, Scope scope, Optional<String> as) { 
                 // The restore is interrupted once, and its check must pass all the same.
                 var failing = failingAt(AppendRunRequest.class);
                 assertThatThrownBy(restoreCopy(failing)::run).hasMessage("interrupted");
-                assertThat(restoreCopy(target).resume().rows()).isGreaterThan(10); dropTable("copy");
+                assertThat(restoreCopy(target).resume().rows()).isGreaterThan(10);
+                dropTable("copy");
             }
         }
         assertThat(unused).isEmpty();

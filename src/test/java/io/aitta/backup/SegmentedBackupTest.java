@@ -314,7 +314,7 @@ class SegmentedBackupTest extends BackupFixture {
         redis.fill();
         // No command accepts this stream's overflowed counter, so it survives only if its rows are copied.
         redis.run("XADD overflowed 1-0 f v");
-redis.run("XGROUP CREATE overflowed workers 0");
+        redis.run("XGROUP CREATE overflowed workers 0");
         redis.run("XSETID overflowed 1-0 ENTRIESADDED " + Long.MAX_VALUE);
         redis.run("XADD overflowed 2-0 f v");
         var before = redis.content();

@@ -1,7 +1,4 @@
 package io.aitta.api.keys;
-import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
-import io.aitta.partition.replica.requests.Query;
 
 import static java.util.Objects.requireNonNull;
 
@@ -27,6 +24,9 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -58,8 +58,8 @@ public record RedisCalls(
     /** The maximum length of an error message, which may quote an argument and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
-/** The one command on search indexes that is no data command. A restore and an import wait for a build with it. */
-private static final String INDEX_INFO = "ft.info";
+    /** The one command on search indexes that is no data command. A restore and an import wait for a build with it. */
+    private static final String INDEX_INFO = "ft.info";
 
     /** Whether a request needs the permission to write. */
     public static boolean mayWrite(ExecuteRequest request) {
@@ -111,8 +111,11 @@ private static final String INDEX_INFO = "ft.info";
 
     /** @throws ApiException if the request is invalid */
     public CompletionStage<ExecuteResponse> execute(ExecuteRequest request, Call call) {
-        if (isIndexInfo(request)) { return indexInfo(request, call); }
-var command = find(request).orElseThrow(() ->
+        if (isIndexInfo(request)) {
+            return indexInfo(request, call);
+        }
+        var command = find(request)
+                .orElseThrow(() ->
                         invalid("'" + TextSanitizer.shortened(name(request)) + "' is not a Redis command on keys"));
         var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         return CompletableFuture.completedFuture(request)
@@ -125,17 +128,25 @@ var command = find(request).orElseThrow(() ->
                 });
     }
 
-    private static boolean isIndexInfo(ExecuteRequest request) { return request.getArgumentsCount() == 2 && name(request).equals(INDEX_INFO); }
+    private static boolean isIndexInfo(ExecuteRequest request) {
+        return request.getArgumentsCount() == 2 && name(request).equals(INDEX_INFO);
+    }
 
-private CompletionStage<ExecuteResponse> indexInfo(ExecuteRequest request, Call call) {
-var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-var query = new Query.Search(List.of(ByteString.copyFromUtf8(INDEX_INFO), request.getArguments(1)), true, checks.limits().requestBytes());
-return partitions.search(table.id(0), query, call.deadlineNanos()).thenApply(response -> {
-if (response instanceof Rejection rejection) { throw ApiException.of(rejection); }
-return response(routing.now().header(List.of()), ((SearchReply.Answered) response).reply());
-}); }
+    private CompletionStage<ExecuteResponse> indexInfo(ExecuteRequest request, Call call) {
+        var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
+        var query = new Query.Search(
+                List.of(ByteString.copyFromUtf8(INDEX_INFO), request.getArguments(1)),
+                true,
+                checks.limits().requestBytes());
+        return partitions.search(table.id(0), query, call.deadlineNanos()).thenApply(response -> {
+            if (response instanceof Rejection rejection) {
+                throw ApiException.of(rejection);
+            }
+            return response(routing.now().header(List.of()), ((SearchReply.Answered) response).reply());
+        });
+    }
 
-private static ApiException rejected(RedisException error) {
+    private static ApiException rejected(RedisException error) {
         return error.reason() == ErrorReason.UPGRADE_NOT_FINALIZED
                 ? ApiException.of(error.reason(), error.withoutCode())
                 : invalid(Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."));

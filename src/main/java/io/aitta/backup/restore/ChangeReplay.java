@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
@@ -106,7 +107,7 @@ final class ChangeReplay {
     /** @throws BackupException if the temporary database fails */
     void run(Rows rows) throws IOException {
         try (resources) {
-            forEachChange(bytes -> progress.accept(0), (source, change, mayLackKey) -> changed.add(change));
+            findChangedKeys();
             if (!changed.isEmpty()) {
                 // An unusable directory must fail the restore before the first row is written.
                 database();
@@ -114,7 +115,7 @@ final class ChangeReplay {
             if (file.isPresent()) {
                 readFullBackup(file.get(), rows);
             }
-            forEachChange(progress, this::apply);
+            forEachChange(this::isWanted, progress, this::apply);
             if (database != null) {
                 database.forEach(rows);
             }
@@ -131,7 +132,7 @@ final class ChangeReplay {
      */
     void writeChangedKeys(RowEncoder encoder, RowSink sink) throws IOException {
         try (resources) {
-            forEachChange(bytes -> progress.accept(0), (source, change, mayLackKey) -> changed.add(change));
+            findChangedKeys();
             if (changed.isEmpty()) {
                 return;
             }
@@ -139,7 +140,7 @@ final class ChangeReplay {
             if (file.isPresent()) {
                 readChangedKeys(file.get());
             }
-            forEachChange(progress, this::apply);
+            forEachChange(this::isWanted, progress, this::apply);
             rows.writeTo(encoder, sink);
         } catch (RocksDBException e) {
             throw ScratchDirectory.unusable(e.getMessage(), e);
@@ -169,13 +170,25 @@ final class ChangeReplay {
         return !changed.mayContain(key) && !changed.isInDeletedRange(key);
     }
 
-    /** Reads the changes that the restore needs, in their order. */
-    private void forEachChange(LongConsumer bytesRead, Changes receiver) throws IOException, RocksDBException {
+    /**
+     * Also adds the keys of other slots. A resumed restore divides the slots in another way, and must get the same false positives,
+     * because a small collection that counts as changed is packed.
+     */
+    private void findChangedKeys() throws IOException, RocksDBException {
+        forEachChange(
+                change -> change.getKind() != Event.Kind.KIND_RANGE_DELETED || isWanted(change),
+                bytes -> progress.accept(0),
+                (source, change, mayLackKey) -> changed.add(change));
+    }
+
+    /** Reads changes in their order. */
+    private void forEachChange(Predicate<Event> isWanted, LongConsumer bytesRead, Changes receiver)
+            throws IOException, RocksDBException {
         if (file.isPresent()) {
             BackupFile stored = file.get();
             try (var changes = new SegmentEvents(storage, stored, true, bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
-                    if (isWanted(change)) {
+                    if (isWanted.test(change)) {
                         receiver.accept(changes::corrupt, change, hasSeveralSnapshots(stored));
                     }
                 }
@@ -184,7 +197,7 @@ final class ChangeReplay {
         if (logged.isPresent()) {
             try (var changes = logged.get().read(bytesRead)) {
                 for (Event change = changes.next(); change != null; change = changes.next()) {
-                    if (isWanted(change)) {
+                    if (isWanted.test(change)) {
                         receiver.accept(changes::corrupt, change, false);
                     }
                 }

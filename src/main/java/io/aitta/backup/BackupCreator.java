@@ -47,9 +47,6 @@ public final class BackupCreator {
     /** The number of partitions that are read concurrently. */
     public static final int PARALLEL = 4;
 
-    /** How often partitions may be copied again because their changes were gone, before the backup fails. */
-    private static final int MAX_COPIES_FOR_CUT = 3;
-
     private final BackupRepository repository;
     private final BackupStorage storage;
     private final BackupSource source;
@@ -130,6 +127,13 @@ public final class BackupCreator {
      * @param startedMillis an earlier time to count as the backup's start; empty for now
      */
     Manifest create(boolean resume, boolean isLocked, OptionalLong startedMillis) throws IOException {
+return create(resume, isLocked, startedMillis, Optional.empty()); }
+
+/** Like {@link #create}, for a {@linkplain Manifest#isTableCopy table copy} that supplements the backups of a scope. */
+Manifest createCopyFor(Scope ofLog, boolean resume, boolean isLocked) throws IOException {
+return create(resume, isLocked, OptionalLong.empty(), Optional.of(ofLog)); }
+
+private Manifest create(boolean resume, boolean isLocked, OptionalLong startedMillis, Optional<Scope> copyFor) throws IOException {
         var catalog = repository.catalog();
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
         var resumed = resume ? repository.resumable(catalog) : Optional.<Begun>empty();
@@ -139,16 +143,17 @@ public final class BackupCreator {
                     + " or leave out --resume to start a new backup");
         }
         var clusterData = scope.tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
-        if (resumed.isEmpty()) {
+        long storeBytes = estimateSize(begun);
+if (resumed.isEmpty()) {
             // Without a lock, an unfinished backup may still be in progress, so it is left for Retention to delete.
             discard(isLocked ? catalog.unfinished() : List.of());
-            repository.begin(begun);
+            checkSpace(storeBytes);
+repository.begin(begun);
         }
         if (clusterData.isPresent()) {
             clusterData.get().writeTo(storage, begun.directory());
         }
-        estimateSize(begun);
-        var manifest = copyUnlessOvertaken(begun);
+        var manifest = copyUnlessOvertaken(begun, copyFor);
         repository.complete(manifest);
         return manifest;
     }
@@ -209,19 +214,35 @@ public final class BackupCreator {
         return tables;
     }
 
-    private void estimateSize(Begun begun) {
-        var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
-        try {
-            progress.expect(source.partitionsWithLoad(begun.scope().table()).stream()
-                    .filter(partition -> tables.contains(partition.getTable()))
-                    .toList());
-        } catch (AittaException e) {
-            progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: "
-                    + e.messageWithReason());
-        }
-    }
+    /** Returns the size of the tables in the stores of their primaries, as far as it is known. */
+private long estimateSize(Begun begun) {
+var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
+try {
+var partitions = source.partitionsWithLoad(begun.scope().table()).stream().filter(partition -> tables.contains(partition.getTable())).toList();
+progress.expect(partitions);
+return partitions.stream().mapToLong(partition -> partition.getLoad().getStoreBytes()).sum();
+} catch (AittaException e) {
+progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: " + e.messageWithReason());
+return 0;
+} }
 
-    static ClusterData clusterData(BackupSource source) {
+/**
+ * A backup is compressed less than a store, but has none of its overwritten rows. So its size is known only within a
+ * factor of about two, and only a backup that cannot be expected to fit is rejected.
+ */
+private void checkSpace(long storeBytes) throws IOException {
+long free = storage.freeBytes().orElse(Long.MAX_VALUE);
+String sizes = "'" + repository.location() + "' has " + (free >> 20) + " MiB of free space, and the tables take " + (storeBytes >> 20) + " MiB in the cluster";
+if (free < storeBytes / 2) { throw new BackupException(sizes + ", so they were not copied; make space there, or choose another location"); }
+if (free < 2 * storeBytes) { progress.warn(sizes + "; their backup may need twice as much"); }
+}
+
+/** Whether a table is a loaded generation that has replaced the table with this name and creation epoch. */
+static boolean succeeds(Table table, String name, long epoch) {
+return table.getName().equals(name) && table.getCreatedEpoch() > epoch && !table.getLoadSource().isEmpty();
+}
+
+static ClusterData clusterData(BackupSource source) {
         try {
             return source.clusterData();
         } catch (AittaException e) {
@@ -237,9 +258,9 @@ public final class BackupCreator {
         return !table.getName().startsWith("_");
     }
 
-    private Manifest copyUnlessOvertaken(Begun begun) throws IOException {
+    private Manifest copyUnlessOvertaken(Begun begun, Optional<Scope> copyFor) throws IOException {
         try {
-            return copy(begun);
+            return copy(begun, copyFor);
         } catch (BackupException | NoSuchFileException failure) {
             // A concurrent run that completes first deletes this run's files. If that happened, report it as the cause.
             repository.checkNotOvertaken(begun.number());
@@ -247,7 +268,7 @@ public final class BackupCreator {
         }
     }
 
-    private Manifest copy(Begun begun) throws IOException {
+    private Manifest copy(Begun begun, Optional<Scope> copyFor) throws IOException {
         List<TableBackup> copied;
         var pool = Executors.newFixedThreadPool(PARALLEL, work -> {
             var thread = new Thread(work, "aitta-backup");
@@ -255,7 +276,7 @@ public final class BackupCreator {
             return thread;
         });
         try {
-            copied = new Run(begun, pool).copyAll();
+            copied = new BackupRun(begun, source, storage, copies, progress, pool).copyAll();
         } finally {
             copies.stop();
             end(pool);
@@ -275,109 +296,10 @@ public final class BackupCreator {
                                 start,
                                 logEnd.filter(end -> end.batch() > start.batch())
                                         .orElse(start),
-                                begun.topologyEpoch())));
+                                begun.topologyEpoch())), copyFor);
         // Reading verifies the checksum.
         ClusterData.of(repository, manifest);
         return manifest;
-    }
-
-    /** Returns the current state of the tables with which the backup was started. */
-    private static List<Table> present(Begun begun, Topology topology) {
-        if (!topology.getClusterId().equals(begun.clusterId())) {
-            throw new BackupException("the backup started in cluster " + begun.clusterId() + ", and this is cluster "
-                    + topology.getClusterId() + "; leave out --resume to start a new backup");
-        }
-        return begun.tables().stream()
-                .map(wanted -> topology.getTablesList().stream()
-                        .filter(table ->
-                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch())
-                        .findFirst()
-                        .orElseThrow(() -> new BackupException("the table '" + wanted.name()
-                                + "' was dropped after the backup started; leave out --resume to start a new backup")))
-                .toList();
-    }
-
-    /**
-     * One run of the backup, which copies partitions until each table has a file for every slot. Parents are copied
-     * before their children, because a parent's file tells whether it still includes a child's slots.
-     */
-    private final class Run {
-        private final Begun begun;
-        private final ExecutorService pool;
-        private final Map<String, SortedMap<Integer, Copy>> files = new HashMap<>();
-        private final Set<String> aligned = new HashSet<>();
-        private int copiesForCut;
-
-        Run(Begun begun, ExecutorService pool) {
-            this.begun = begun;
-            this.pool = pool;
-            begun.tables().forEach(table -> files.put(table.name(), new TreeMap<>()));
-        }
-
-        List<TableBackup> copyAll() throws IOException {
-            long progressNanos = System.nanoTime();
-            while (true) {
-                var topology = source.topology();
-                var tables = present(begun, topology);
-                progress.begin(tables.stream().mapToInt(Table::getPartitions).sum());
-                var started = new LinkedHashMap<Partition, Future<Copy>>();
-                tables.forEach(table -> topology.getPartitionsList().stream()
-                        .filter(partition -> partition.getTable().equals(table.getName()) && isDue(partition))
-                        .forEach(partition -> started.put(partition, start(table, partition))));
-                for (var copy : started.entrySet()) {
-                    filesOf(copy.getKey().getTable()).put(copy.getKey().getPartition(), await(copy.getValue()));
-                    progressNanos = System.nanoTime();
-                }
-                for (Table table : tables) {
-                    if (!aligned.contains(table.getName()) && backupOf(table).hasAllSlots()) {
-                        align(table.getName());
-                        progressNanos = System.nanoTime();
-                    }
-                }
-                if (aligned.size() == tables.size()) {
-                    return tables.stream()
-                            .map(table -> backupOf(table).withIndexes(source.indexesIfPossible(table)))
-                            .toList();
-                }
-                if (started.isEmpty()) {
-                    copies.awaitTopology(progressNanos);
-                }
-            }
-        }
-
-        private void align(String table) throws IOException {
-            var outcome = CutAligner.align(filesOf(table).values());
-            if (outcome == CutAligner.Outcome.ALIGNED) {
-                aligned.add(table);
-            } else if (outcome == CutAligner.Outcome.COPIED_AGAIN && ++copiesForCut == MAX_COPIES_FOR_CUT) {
-                throw new BackupException(
-                        "table '" + table + "' has transactions across partitions, so its binlogs must"
-                                + " keep all changes while it is copied, and they are too short. Raise"
-                                + " aitta.replication.retention-size, and start a new backup");
-            }
-        }
-
-        /** The files that were written so far for one of the backup's tables, by partition. */
-        private SortedMap<Integer, Copy> filesOf(String table) {
-            return requireNonNull(files.get(table));
-        }
-
-        private TableBackup backupOf(Table table) {
-            return TableBackup.of(
-                    table,
-                    filesOf(table.getName()).values().stream().map(Copy::file).toList());
-        }
-
-        private boolean isDue(Partition partition) {
-            var done = filesOf(partition.getTable());
-            return (!partition.hasParent() || done.containsKey(partition.getParent()))
-                    && done.values().stream()
-                            .noneMatch(copy -> copy.file().slots().contains(partition.getFirstSlot()));
-        }
-
-        private Future<Copy> start(Table table, Partition partition) {
-            return pool.submit(() -> copies.copy(begun, table, partition));
-        }
     }
 
     /** Waits until all writer threads have stopped, because the directory is unlocked next. */
@@ -392,20 +314,4 @@ public final class BackupCreator {
         }
     }
 
-    private static Copy await(Future<Copy> result) throws IOException {
-        try {
-            return result.get();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new BackupException("interrupted", e);
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof IOException failure) {
-                throw failure;
-            }
-            if (e.getCause() instanceof RuntimeException failure) {
-                throw failure;
-            }
-            throw new IllegalStateException(e.getCause());
-        }
-    }
 }

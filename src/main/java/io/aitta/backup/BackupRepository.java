@@ -44,7 +44,7 @@ public final class BackupRepository implements Closeable {
     /** The lock of the process that makes a numbered backup. */
     static final String LOCK = "lock";
 
-    private static final String PROBE = "write-probe";
+    
     private static final String INCREMENT = ".increment.json";
     private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}(\\.increment)?\\.json");
     private static final Pattern DIRECTORY = Pattern.compile("\\d{6,9}-[0-9a-f]{12}");
@@ -121,9 +121,15 @@ public final class BackupRepository implements Closeable {
         /** The full backups with exactly this scope, the oldest first. */
         public List<Manifest> fullBackups(Manifest.Scope scope) {
             return manifests().stream()
-                    .filter(backup -> backup.holdsAllData() && backup.scope().equals(scope))
-                    .toList();
-        }
+                    .filter(backup -> backup.holdsAllData() && !backup.isTableCopy() && backup.scope().equals(scope)).toList(); }
+
+/** The backups that supplement a full backup after a {@link TableSwitch}, the oldest first. */
+public List<Manifest> tableCopies() { return manifests().stream().filter(Manifest::isTableCopy).toList(); }
+
+/** This catalog with only the backups that stand for their whole scope. */
+public Catalog withoutTableCopies() {
+  return new Catalog(backups.stream().filter(backup -> !(backup instanceof Manifest full && full.isTableCopy())).toList(), unreadable, directories);
+}
 
         /** The newest batch of the log that any backup has seen; 0 if there is none. */
         public long lastNamedBatch() {
@@ -178,22 +184,6 @@ public final class BackupRepository implements Closeable {
         if (!stored.equals(clusterId)) {
             throw new BackupException.Mismatch("'" + location() + "' has backups of cluster " + stored
                     + ", and this is cluster " + clusterId + "; each cluster needs a directory or prefix of its own");
-        }
-    }
-
-    /** Throws unless a backup of this cluster could begin here now. */
-    @SuppressWarnings("try") // The lock is only held.
-    public void checkWritable(String clusterId) throws IOException {
-        catalog().manifests().forEach(manifest -> checkCluster(manifest.clusterId(), clusterId));
-        try (var lock = storage.lock(LOCK).orElse(null);
-                var upload = storage.create(PROBE)) {
-            upload.write(new byte[1]);
-            upload.commit();
-        }
-        try {
-            storage.delete(PROBE);
-        } catch (IOException | BackupException forbidden) {
-            // A backup needs no permission to delete, and the file does no harm.
         }
     }
 

@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import java.util.OptionalLong;
 
 import java.io.Closeable;
 import java.io.IOException;
@@ -47,6 +48,9 @@ public interface BackupStorage extends Closeable {
     }
 
     Upload create(String name) throws IOException;
+
+/** The space that is left for new files; empty if the storage has no known limit. The caller holds a {@link #lock}. */
+default OptionalLong freeBytes() throws IOException { return OptionalLong.empty(); }
 
     /** Deletes a file, if it exists. */
     void delete(String name) throws IOException;

@@ -1,4 +1,6 @@
 package io.aitta.backup;
+import com.google.common.collect.ListMultimap;
+import com.google.common.collect.ArrayListMultimap;
 
 import static java.util.Objects.requireNonNull;
 
@@ -39,7 +41,10 @@ public final class BackupVerifier {
     /** By table, the comparisons of the log with that backup that are in progress. */
     private final Map<String, ForkCheck> forkChecks = new HashMap<>();
 
-    private int files;
+    /** The table copies, by the batch after which each began. */
+private final ListMultimap<Long, Manifest> copiesByStart = ArrayListMultimap.create();
+
+private int files;
     private long bytes;
     private long bytesRead;
     private long totalBytes;
@@ -95,7 +100,8 @@ public final class BackupVerifier {
 
     /** Verifies the log. Its size is not known in advance, so the reported total grows as the log is read. */
     private void verifyLog(Catalog catalog) throws IOException {
-        var unseen = new ArrayList<>(catalog.increments());
+        catalog.tableCopies().forEach(copy -> copy.log().ifPresent(span -> copiesByStart.put(span.start().batch(), copy)));
+var unseen = new ArrayList<>(catalog.increments());
         readLog(
                 catalog,
                 batch -> unseen.removeIf(
@@ -155,8 +161,10 @@ public final class BackupVerifier {
         if (base.flatMap(Manifest::log)
                 .filter(span -> span.start().batch() == batch.header().sequence())
                 .isPresent()) {
-            chain.tables().forEach((name, logged) -> forkChecks.put(name, new ForkCheck(base.orElseThrow(), logged)));
-        }
+            chain.tables().forEach((name, logged) -> forkChecks.put(name, new ForkCheck(base.orElseThrow(), logged))); }
+for (Manifest copy : copiesByStart.get(batch.header().sequence())) {
+var logged = chain.tables().get(copy.scope().table().orElseThrow());
+if (logged != null && base.isPresent() && base.get().number() < copy.number()) { forkChecks.put(logged.name(), new ForkCheck(copy, logged)); } }
     }
 
     /** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
@@ -181,15 +189,13 @@ public final class BackupVerifier {
                     + ". The next 'aitta backup create' continues it with a full backup");
         }
         if (problems.isEmpty() && base.isPresent()) {
-            log.head(listing)
-                    .filter(head -> RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)
-                            .awaitsFullBackup())
-                    .ifPresent(head -> problems.add("the log has a gap after the newest backup, so its newest changes"
-                            + " cannot be restored. The next 'aitta backup create' closes the gap"));
-        }
-    }
+            log.head(listing).ifPresent(head -> verifyNewestState(RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER))); } }
 
-    private void verify(Manifest manifest, TableBackup table) throws IOException {
+private void verifyNewestState(RestorableRanges restorable) {
+if (restorable.awaitsFullBackup()) { problems.add("the log has a gap after the newest backup, so its newest changes" + " cannot be restored. The next 'aitta backup create' closes the gap"); }
+restorable.awaitedCopies().forEach(table -> problems.add("table '" + table + "' was merged, restored or imported, so its newest state cannot be restored until" + " the continuous backup or the next 'aitta backup create' has copied it")); }
+
+private void verify(Manifest manifest, TableBackup table) throws IOException {
         if (!table.hasAllSlots()) {
             problems.add("backup " + manifest.number() + " lacks some partitions of table '" + table.name() + "'");
             return;

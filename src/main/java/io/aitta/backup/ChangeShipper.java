@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A table is <i>attached</i> when the shipper takes the current positions of its partitions. That happens at the
  * start of the log, when a binlog has lost changes that were not shipped or has another history, and when the log is
  * broken. It leaves a {@link Gap}, after which a restore needs a new full backup. A table that is created later is
- * followed from its first log entry, and a new partition from the split in its parent's binlog.
+ * followed from its first log entry, and a new partition from the split in its parent's binlog. A table that was loaded is
+ * attached without a gap, and recorded as a {@link TableSwitch}.
  *
  * <p>A {@link ShippingRound} reads the changes, {@link NextBatch} labels them, and {@link LogWriter} stores them. A broken
  * invariant ends the process before its batch is stored, so the log stays restorable.

@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Throwables;
 import com.google.common.util.concurrent.Uninterruptibles;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Backs up a cluster until it is stopped: a log of all changes, and a full backup now and then. A restore takes the
  * newest backup before the wanted time, and the log from there on. The log does not depend on the full backups, so it
- * continues during the hours that one of them may take.
+ * continues during the hours that one of them may take. A table that a load has replaced is copied alone: see {@link TableSwitch}.
  *
  * <p>Four tasks run in threads of their own, and each is retried for as long as it fails: {@link #ship},
  * {@link #merge}, {@link #backUpIfDue} and {@link #report}. All state is in the repository. While another process
@@ -80,7 +81,7 @@ public final class ContinuousBackup implements AutoCloseable {
 
     /** Receives what happens. It is called from any thread. */
     public interface Listener {
-        /** A full backup is complete. */
+        /** A full backup or a table copy is complete. */
         void backedUp(Manifest backup);
 
         /** Reports the progress of the backup to the cluster. Not called for a backup of tables only. */
@@ -96,15 +97,17 @@ public final class ContinuousBackup implements AutoCloseable {
         boolean run() throws IOException;
     }
 
-    /** Whether a full backup is of the same history as the log. */
+    @FunctionalInterface private interface Creation { Manifest run(BackupCreator creator, boolean isLocked) throws IOException; }
+
+/** Whether a full backup is of the same history as the log. */
     private enum History {
         UNCHECKED,
         SAME,
         FORKED
     }
 
-    /** The newest full backup. */
-    private record Base(Manifest manifest, History history) {}
+    /** The newest full backup, and the table copies since. */
+private record Base(Manifest manifest, List<Manifest> copies, History history) {}
 
     private final BackupRepository repository;
     private final BackupLog log;
@@ -300,7 +303,7 @@ public final class ContinuousBackup implements AutoCloseable {
         return false;
     }
 
-    /** Makes a full backup if one is due. After that, and once an hour, it deletes what the retention allows. */
+    /** Makes a full backup or a table copy if one is due. After that, and once an hour, it applies the retention. */
     boolean backUpIfDue() throws IOException {
         if (!isWriting()) {
             catalogMillis = OptionalLong.empty();
@@ -317,11 +320,11 @@ public final class ContinuousBackup implements AutoCloseable {
         }
         var reason = reasonForFullBackup(newest);
         if (reason.isEmpty()) {
-            return checkHistoryOfBase(newest);
+            return copySwitchedTable(requireNonNull(base)) || checkHistoryOfBase(newest);
         }
         listener.note("making a full backup, because " + reason.get());
         Manifest made = backUp();
-        base = new Base(made, History.UNCHECKED);
+        base = new Base(made, List.of(), History.UNCHECKED);
         // Ship the users and scripts again: a restore takes them from the new backup, unless the log has later ones.
         offered = null;
         catalogMillis = OptionalLong.empty();
@@ -334,25 +337,41 @@ public final class ContinuousBackup implements AutoCloseable {
         var full = fullBackups.newest(catalog);
         if (full.isEmpty()) {
             base = null;
-        } else if (base == null
-                || !base.manifest().directory().equals(full.get().directory())) {
-            base = new Base(full.get(), History.UNCHECKED);
-        }
-    }
+        return; }
+var copies = catalog.tableCopies().stream().filter(copy -> copy.number() > full.get().number()).toList();
+Base last = base;
+if (last == null || !last.manifest().directory().equals(full.get().directory()) || !last.copies().equals(copies)) {
+base = new Base(full.get(), copies, History.UNCHECKED); } }
 
-    /** Once the log has caught up with the newest full backup, returns whether they are of different histories. */
+private BaseBackups basesOf(Base last) { return BaseBackups.of(last.manifest(), last.copies(), shipper.log().progress().checkpoint()); }
+
+/** Returns whether a table was copied. */
+private boolean copySwitchedTable(Base last) throws IOException {
+TableSwitch switched = fullBackups.nextToCopy(basesOf(last)).orElse(null);
+if (switched == null) { return false; }
+listener.note(switched.describe() + ", so it is copied anew");
+boolean resumes = mayResume && fullBackups.canResumeCopy(switched, gaps(), listener::note);
+// A copy that seems to fail may be complete all the same.
+catalogMillis = OptionalLong.empty();
+Manifest made = create(Scope.of(switched.table()), (copier, isLocked) -> copier.createCopyFor(options.scope(), resumes, isLocked));
+if (!switched.precedes(made)) {
+ throw new BackupException("the log has lost batch " + switched.attachedIn() + ", so it does not continue backup " + made.number()); }
+findBase(repository.catalog());
+listener.backedUp(made);
+record();
+return true; }
+
+/** Once the log has caught up with the newest full backup, returns whether they are of different histories. */
     private boolean checkHistoryOfBase(Header newest) throws IOException {
         Base last = base;
         // The batch that follows the backup's end may have been read before that end.
         if (last == null
                 || last.history() != History.UNCHECKED
                 || !newest.behind().isEmpty()
-                || newest.sequence()
-                        <= last.manifest().log().orElseThrow().end().batch() + 1) {
+                || basesOf(last).all().stream().anyMatch(backup -> newest.sequence() <= backup.log().orElseThrow().end().batch() + 1)) {
             return false;
         }
-        boolean hasForked = fullBackups.hasForked(last.manifest());
-        base = new Base(last.manifest(), hasForked ? History.FORKED : History.SAME);
+        boolean hasForked = fullBackups.hasForked(basesOf(last)); base = new Base(last.manifest(), last.copies(), hasForked ? History.FORKED : History.SAME);
         return hasForked;
     }
 
@@ -413,13 +432,15 @@ public final class ContinuousBackup implements AutoCloseable {
 
     private Manifest backUp() throws IOException {
         boolean resumes = mayResume && fullBackups.canResume(gaps(), listener::note);
-        creator = new BackupCreator(repository, source, options.scope(), state -> {}, listener::note);
+        return create(options.scope(), (full, isLocked) -> full.create(resumes, isLocked, OptionalLong.empty())); }
+
+private Manifest create(Scope scope, Creation creation) throws IOException {
+creator = new BackupCreator(repository, source, scope, state -> {}, listener::note);
         if (stopped.getCount() == 0) {
             creator.stop();
         }
         mayResume = true;
-        try {
-            return creator.run(resumes);
+        try (var lock = repository.storage().lock(BackupRepository.LOCK).orElse(null)) { return creation.run(creator, lock != null);
         } catch (BackupException.Corrupt corrupt) {
             mayResume = false;
             throw corrupt;
@@ -466,6 +487,9 @@ public final class ContinuousBackup implements AutoCloseable {
         Base last = base;
         Header newest = shipper.log().progress().newest();
         long until = newest.completeUntil(options.scope());
+if (last != null) {
+// A switched table counts as behind until its copy is complete.
+until = basesOf(last).awaited().stream().mapToLong(TableSwitch::fromMillis).reduce(until, Math::min); }
         // The time is 0 if a table could not be read yet.
         if (options.scope().tablesOnly() || last == null || until == 0 && reachesEndOfLog(last)) {
             return;

@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import java.util.OptionalLong;
 
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
@@ -131,4 +132,8 @@ record DirectoryStorage(Path root) implements BackupStorage {
 
     @Override
     public void close() {}
+
+/** Some network file systems report no sizes. */
+@Override public OptionalLong freeBytes() { var directory = root.toFile();
+return directory.getTotalSpace() == 0 ? OptionalLong.empty() : OptionalLong.of(directory.getUsableSpace()); }
 }

@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import java.util.TreeSet;
 
 import io.aitta.backup.Manifest.Scope;
 import java.util.List;
@@ -11,15 +12,17 @@ import java.util.Set;
  * @param base the number of the full backup that the log continued when this backup was made
  * @param batch the number of the last batch
  * @param batchId the {@link LogBatch#id} of that batch, which shows whether another writer has replaced it
+ * @param copies the numbers of the {@linkplain Manifest#isTableCopy table copies} that it needs. Release 0.4.0 has stored none
  */
 public record Increment(
-        int number, long startedMillis, Scope scope, int base, long batch, long batchId, long bytes, List<Table> tables)
+        int number, long startedMillis, Scope scope, int base, long batch, long batchId, long bytes, List<Table> tables, List<Integer> copies)
         implements Backup {
     /** @param events the number of changes that the backup has shipped */
     public record Table(String name, int partitions, long events) {}
 
     public Increment {
         tables = List.copyOf(tables);
+copies = copies == null ? List.of() : List.copyOf(copies);
     }
 
     @Override
@@ -34,6 +37,6 @@ public record Increment(
 
     @Override
     public Set<Integer> bases() {
-        return Set.of(base);
+        var bases = new TreeSet<>(copies); bases.add(base); return bases;
     }
 }

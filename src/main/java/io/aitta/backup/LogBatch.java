@@ -91,10 +91,12 @@ public final class LogBatch {
      * @param gaps the gaps of the log, in the order in which they were found. The first one is the time before the log
      *     began
      * @param steps the jumps of the clock, the oldest first. Release 0.2.0 has stored none
+     * @param switches the tables that were loaded, the oldest first. Release 0.4.0 has stored none
      */
-    public record Checkpoint(String clusterId, Scope scope, List<Gap> gaps, List<ClockStep> steps) {
+    public record Checkpoint(String clusterId, Scope scope, List<Gap> gaps, List<ClockStep> steps, List<TableSwitch> switches) {
         public Checkpoint {
             steps = steps == null ? List.of() : steps;
+switches = switches == null ? List.of() : switches;
         }
     }
 

@@ -48,8 +48,7 @@ public final class LogSearch {
         FLUSH,
         DELETE_RANGE,
         MANY_DELETES,
-        DROP_TABLE,
-        SET,
+        DROP_TABLE, REPLACE_TABLE, SET,
         DELETE,
         EXPIRED,
         EXPIRY_CHANGED,
@@ -59,7 +58,7 @@ public final class LogSearch {
     /**
      * One accident, or one change of the wanted key.
      *
-     * @param millis when the change began. For a dropped table, this is just after the last time at which the log has
+     * @param millis when the change began. For a dropped or replaced table, this is just after the last time at which the log has
      *     the table
      * @param from for DELETE_RANGE, the start of the deleted key range, whose end is {@code to}; otherwise both are
      *     empty
@@ -171,7 +170,7 @@ public final class LogSearch {
     }
 
     private void search(LogBatch batch) throws IOException {
-        batch.header().tables().ifPresent(this::findDroppedTables);
+        batch.header().tables().ifPresent(next -> findDroppedTables(batch.header(), next));
         previous = batch.header();
         var deletes = new HashMap<Finding, Finding>();
         batch.forEach(query.scope(), (stream, changes) -> {
@@ -193,7 +192,7 @@ public final class LogSearch {
         deletes.values().stream().filter(found -> found.keys() >= MANY_DELETES).forEach(many -> count(accidents, many));
     }
 
-    private void findDroppedTables(List<LoggedTable> next) {
+    private void findDroppedTables(Header header, List<LoggedTable> next) {
         var epochs = next.stream().collect(Collectors.toMap(LoggedTable::name, table -> table.definition()
                 .epoch()));
         for (LoggedTable table : tables) {
@@ -201,7 +200,8 @@ public final class LogSearch {
             boolean isDropped =
                     epochs.getOrDefault(table.name(), -1L) != table.definition().epoch();
             if (isDropped && query.scope().includes(table.name()) && isInPeriod(millis)) {
-                count(accidents, withoutRange(millis, table.name(), Kind.DROP_TABLE, 0));
+                boolean isReplaced = header.checkpoint().stream().flatMap(checkpoint -> checkpoint.switches().stream()).anyMatch(switched -> switched.batch() == header.sequence() && switched.table().equals(table.name()));
+count(accidents, withoutRange(millis, table.name(), isReplaced ? Kind.REPLACE_TABLE : Kind.DROP_TABLE, 0));
             }
         }
         tables = next;

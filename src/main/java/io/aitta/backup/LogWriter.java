@@ -140,7 +140,9 @@ final class LogWriter {
         return chain.ofGroup().flatMap(Header::checkpoint);
     }
 
-    long loggedEpoch() {
+    List<TableSwitch> switches() { return checkpoint().map(Checkpoint::switches).orElse(List.of()); }
+
+long loggedEpoch() {
         return chain.newest().map(Header::topologyEpoch).orElse(0L);
     }
 
@@ -235,13 +237,17 @@ final class LogWriter {
             throw Invariant.broken("batch %d would be stored after %s", nextSequence, why);
         });
         boolean skipsChanges =
-                isBroken() || header.tables().orElse(List.of()).stream().anyMatch(this::isAttachedAgain);
+                isBroken() || header.tables().orElse(List.of()).stream().anyMatch(table -> isAttachedAgain(table) && !endsSwitch(header, table));
         boolean hasGap = header.checkpoint().map(Checkpoint::gaps).orElse(List.of()).stream()
                 .anyMatch(gap -> gap.nextBatch() == nextSequence);
         Invariant.check(hasGap || !skipsChanges, "batch %d skips changes, but records no gap", nextSequence);
     }
 
-    private boolean isAttachedAgain(LoggedTable table) {
+    private static boolean endsSwitch(Header header, LoggedTable table) {
+ return header.checkpoint().map(Checkpoint::switches).orElse(List.of()).stream().anyMatch(switched -> switched.table().equals(table.name()) && switched.attachedIn() == header.sequence());
+}
+
+private boolean isAttachedAgain(LoggedTable table) {
         var known = chain.tables().get(table.name());
         return known != null
                 && known.definition().epoch() == table.definition().epoch()

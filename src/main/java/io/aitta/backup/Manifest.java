@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.aitta.backup.BackupLog.Mark;
@@ -28,6 +29,7 @@ import java.util.stream.Collectors;
  * @param completedMillis when the backup was complete, by the same clock
  * @param log the backup's place in the log of a continuous backup; empty if the location had no log, and in a manifest
  *     of release 0.2.0 or earlier
+ * @param copyFor the scope of the log, if this is a {@linkplain #isTableCopy table copy}; otherwise empty
  */
 public record Manifest(
         int number,
@@ -37,7 +39,7 @@ public record Manifest(
         long completedMillis,
         Scope scope,
         List<TableBackup> tables,
-        Optional<LogSpan> log)
+        Optional<LogSpan> log, Optional<Scope> copyFor)
         implements Backup {
     /**
      * The place of a backup among the batches of the log. Unlike the backup's times, it cannot be wrong.
@@ -77,6 +79,13 @@ public record Manifest(
     public Manifest {
         tables = List.copyOf(tables);
     }
+
+/**
+ * Whether the writer of the log has made this backup of one table after a {@link TableSwitch}. It supplements the
+ * full backup before it, and is deleted with that backup. Release 0.4.0 takes it for an ordinary backup of that table.
+ */
+@JsonIgnore
+public boolean isTableCopy() { return copyFor.isPresent(); }
 
     @Override
     public long bytes() {
@@ -279,6 +288,8 @@ public record Manifest(
     /** Returns the name of a segment in the repository. */
     static String fileName(String directory, String table, long epoch, int partition, int segment) {
         String suffix = segment == 0 ? "" : "-" + segment;
-        return String.format(Locale.ROOT, "%s/%s.%d/%05d%s.records", directory, table, epoch, partition, suffix);
-    }
+        return String.format(Locale.ROOT, "%s/%05d%s.records", directoryOf(directory, table, epoch), partition, suffix); }
+
+/** Returns the name of the directory that has all segments of a table. */
+static String directoryOf(String directory, String table, long epoch) { return directory + "/" + table + "." + epoch; }
 }

@@ -25,6 +25,12 @@ final class NextBatch {
     /** The maximum number of gaps in a checkpoint. Beyond it, the two oldest gaps are combined into one. */
     private static final int MAX_GAPS = 100;
 
+/**
+ * The maximum number of switches in a checkpoint whose generations no longer exist. Older ones are forgotten, and a
+ * restore of such a generation then fails unless a full backup has it.
+ */
+private static final int MAX_ENDED_SWITCHES = 10_000;
+
     private final LogWriter log;
     private final LogChain chain;
     private final Scope scope;
@@ -93,8 +99,7 @@ final class NextBatch {
     LogBatch build(ShippingRound.Result round, List<Gap> gaps, @Nullable ClusterData offered, long monotonicMillis)
             throws IOException {
         var group = chain.ofGroup()
-                .filter(first -> gaps.isEmpty()
-                        && step.isEmpty()
+                .filter(first -> gaps.isEmpty() && step.isEmpty() && round.switches().equals(log.switches())
                         // Each process begins a group, because the steady clock stands still between scheduled
                         // runs.
                         && log.timeOfNewest().isPresent()
@@ -112,7 +117,7 @@ final class NextBatch {
                 round.behind(),
                 topology.getEpoch(),
                 chain.bytes(),
-                group.isEmpty() ? Optional.of(nextCheckpoint(gaps)) : Optional.empty(),
+                group.isEmpty() ? Optional.of(nextCheckpoint(gaps, round.switches())) : Optional.empty(),
                 group.isEmpty() || !round.followed().equals(chain.tables())
                         ? Optional.of(round.followed().values().stream()
                                 .map(table -> new LoggedTable(
@@ -127,7 +132,7 @@ final class NextBatch {
         return LogBatch.of(header, body.array());
     }
 
-    private Checkpoint nextCheckpoint(List<Gap> newGaps) {
+    private Checkpoint nextCheckpoint(List<Gap> newGaps, List<TableSwitch> switches) {
         var gaps = new ArrayList<>(log.checkpoint().map(Checkpoint::gaps).orElse(List.of()));
         gaps.addAll(newGaps);
         while (gaps.size() > MAX_GAPS) {
@@ -137,7 +142,10 @@ final class NextBatch {
             Gap last = one.nextBatch() > other.nextBatch() ? one : other;
             gaps.set(0, new Gap(first.lastBatch(), first.fromMillis(), last.nextBatch(), last.toMillis(), List.of()));
         }
-        return new Checkpoint(topology.getClusterId(), scope, gaps, steps());
+        var ended = switches.stream().filter(switched -> !switched.isCurrent()).toList();
+var kept = new ArrayList<>(switches);
+kept.removeAll(ended.subList(0, Math.max(0, ended.size() - MAX_ENDED_SWITCHES)));
+return new Checkpoint(topology.getClusterId(), scope, gaps, steps(), kept);
     }
 
     private List<ClockStep> steps() {

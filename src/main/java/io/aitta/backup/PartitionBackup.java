@@ -110,7 +110,7 @@ final class PartitionBackup {
      */
     void awaitTopology(long sinceNanos) {
         if (System.nanoTime() - sinceNanos > timeout.retry().toNanos()) {
-            throw new BackupException("a partition was split, but the topology does not show it; --resume tries again");
+            throw new BackupException("a partition was split or a table was replaced, but the topology does not show it; --resume tries again");
         }
         pause(timeout.firstPause().toMillis());
     }
@@ -303,8 +303,8 @@ final class PartitionBackup {
             for (int tries = 1; ; tries++) {
                 try {
                     return attempt.run();
-                } catch (AittaException failure) {
-                    checkStopped();
+                } catch (AittaException failure) { checkStopped();
+if (failure instanceof Rejected && wasSwitched()) { throw new BackupException.TableReplaced(table.getName()); }
                     boolean late = System.nanoTime() - lastRecordNanos
                             >= timeout.retry().toNanos();
                     if (!isRetryable(failure) || late || tries >= MAX_TRIES) {
@@ -316,7 +316,13 @@ final class PartitionBackup {
             }
         }
 
-        private BackupRecord receive(BackupSource.Reading reading) {
+        /** The next generation may lack this partition, and then no response shows the new epoch. */
+private boolean wasSwitched() {
+ try { return source.topology().getTablesList().stream().anyMatch(now -> BackupCreator.succeeds(now, table.getName(), table.getCreatedEpoch())); }
+ catch (AittaException unknown) { return false; }
+}
+
+private BackupRecord receive(BackupSource.Reading reading) {
             BackupRecord record = reading.next(timeout.silence());
             lastRecordNanos = System.nanoTime();
             retries = 0;
@@ -351,9 +357,8 @@ final class PartitionBackup {
                 throw new BackupException("the node's response to reading " + describe() + " violates the protocol");
             }
             if (begin == null && record.getBegin().getTableEpoch() != table.getCreatedEpoch()) {
-                throw new BackupException("the table '" + table.getName()
-                        + "' was dropped and created again during the backup; start the backup again");
-            }
+                throw new BackupException.TableReplaced(table.getName());
+}
             return begin == null ? record.getBegin() : begin;
         }
 

@@ -1,4 +1,8 @@
 package io.aitta.backup;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import com.google.common.collect.Maps;
 
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.BackupRepository.Catalog;
@@ -18,14 +22,17 @@ import java.util.TreeMap;
  * cluster's clock.
  *
  * @param ranges the restorable times, in the order of the log. Between two ranges, the log had a gap, the clock jumped,
- *     or no full backup was complete yet
+ *     or no full backup or copy of a switched table was complete yet
  * @param lastBatchMillis when the newest batch was read from the cluster
  * @param behind the tables that the newest batch could not read to their end, each with the time until which the log
  *     has all its writes
  * @param awaitsFullBackup whether the newest changes cannot be restored before another full backup is complete
+ * @param awaitedCopies the tables whose newest state cannot be restored before they are copied: see {@link TableSwitch}
  */
 public record RestorableRanges(
-        List<Range> ranges, long lastBatchMillis, Map<String, Long> behind, boolean awaitsFullBackup) {
+        List<Range> ranges, long lastBatchMillis, Map<String, Long> behind, boolean awaitsFullBackup, List<String> awaitedCopies) {
+
+private static final Comparator<Range> BY_START = Comparator.comparingLong(Range::fromMillis);
     /**
      * A range in which every point in time can be restored. Both ends are included.
      *
@@ -61,19 +68,38 @@ public record RestorableRanges(
                 .filter(gap -> gap.affects(wanted))
                 .toList();
         var ranges = new ArrayList<Range>();
-        for (ClockPeriod period : ClockPeriod.of(head)) {
-            for (Manifest backup : backups) {
-                if (head.startOf(backup) >= head.listing().first()) {
-                    rangeOf(backup, period, gaps, wanted).ifPresent(range -> add(ranges, range));
-                }
-            }
-        }
-        boolean awaitsFullBackup =
+        var copies = catalog.tableCopies();
+for (ClockPeriod period : ClockPeriod.of(head)) {
+var holes = new HashMap<TableSwitch, Range>();
+head.checkpoint().switches().stream().filter(switched -> wanted.includes(switched.table())).forEach(switched -> holeOf(switched, period, copies).ifPresent(hole -> holes.put(switched, hole)));
+backups.stream().filter(backup -> head.startOf(backup) >= head.listing().first())
+ .flatMap(backup -> rangeOf(backup, period, gaps, wanted).stream().flatMap(range -> without(range, Maps.filterKeys(holes, switched -> !switched.precedes(backup)).values()).stream()))
+ .sorted(BY_START).forEach(range -> add(ranges, range));
+}
+boolean awaitsFullBackup =
                 backups.stream().noneMatch(backup -> gaps.stream().allMatch(gap -> gap.precedes(backup)));
         var behind = new TreeMap<>(head.newest().behind());
         behind.keySet().removeIf(table -> !wanted.includes(table));
-        return new RestorableRanges(List.copyOf(ranges), head.newest().readMillis(), behind, awaitsFullBackup);
-    }
+        List<String> awaitedCopies = awaitsFullBackup ? List.of() : BaseBackups.of(backups.get(backups.size() - 1), copies, head.checkpoint()).awaited().stream().map(TableSwitch::table).filter(wanted::includes).toList();
+return new RestorableRanges(List.copyOf(ranges), head.newest().readMillis(), behind, awaitsFullBackup, awaitedCopies); }
+
+/** The times of a period at which a table may have been switched already, but had no copy yet. */
+public static Optional<Range> holeOf(TableSwitch switched, ClockPeriod period, List<Manifest> copies) {
+long lastBatch = switched.batch() - 1;
+if (lastBatch > period.lastBatch() || !switched.isCurrent() && switched.endBatch() <= period.firstBatch()) { return Optional.empty(); }
+long from = period.hasBatch(lastBatch) ? switched.fromMillis() + 1 : period.fromMillis();
+long next = Math.min(switched.copyAmong(copies).map(period::firstMillisAfter).orElse(Long.MAX_VALUE), period.hasBatch(switched.endBatch()) ? switched.endMillis() : Long.MAX_VALUE);
+return from < next ? Optional.of(new Range(from, next - 1, period.firstBatch())) : Optional.empty(); }
+
+private static List<Range> without(Range range, Collection<Range> holes) {
+var parts = new ArrayList<Range>();
+long from = range.fromMillis();
+for (Range hole : holes.stream().sorted(BY_START).toList()) {
+parts.add(new Range(from, Math.min(range.toMillis(), hole.fromMillis() - 1), range.batch()));
+from = Math.max(from, hole.toMillis() + 1); }
+parts.add(new Range(from, range.toMillis(), range.batch()));
+parts.removeIf(part -> part.fromMillis() > part.toMillis());
+return parts; }
 
     /** The backups from which a restore can continue with the log, the oldest first. */
     public static List<Manifest> basesOf(Head head, Catalog catalog) {

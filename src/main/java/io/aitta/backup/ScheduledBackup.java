@@ -19,7 +19,8 @@ import java.util.function.Consumer;
 /**
  * One run of {@code backup create}. It runs the {@link ChangeShipper} until the log has every write that was
  * acknowledged before the start. If the log continues a full backup, an {@link Increment} then names the log's end.
- * Otherwise, or if the options ask for it, the run makes a full backup, which the next run's changes continue.
+ * Otherwise, or if the options ask for it, the run makes a full backup, which the next run's changes continue. Before
+ * the increment, it copies each table that a load has replaced: see {@link TableSwitch}.
  *
  * <p>A location has one log. If that log belongs to another process or scope, the run only makes a full backup.
  *
@@ -46,7 +47,10 @@ public final class ScheduledBackup {
         boolean run() throws IOException;
     }
 
-    /** The pause after a round without progress, as a multiple of the first pause of a full backup. */
+    /** What this run has added to the log. */
+private record Shipped(long bytes, List<Increment.Table> tables) {}
+
+/** The pause after a round without progress, as a multiple of the first pause of a full backup. */
     private static final int PAUSE_FACTOR = 5;
 
     private final BackupRepository repository;
@@ -57,7 +61,11 @@ public final class ScheduledBackup {
     private final BackupProgress progress;
     private final PartitionBackup.Timeout timeout;
     private final Tuning tuning;
-    private final BackupCreator creator;
+    private final long segmentBytes;
+private volatile boolean isStopped;
+
+/** Makes the next full backup or table copy, or the one in progress. A creator can be used only once. */
+private volatile BackupCreator creator;
 
     /**
      * @param listener receives the progress, from any thread but never concurrently
@@ -95,13 +103,17 @@ public final class ScheduledBackup {
         this.progress = progress;
         this.timeout = timeout;
         this.tuning = tuning;
+this.segmentBytes = segmentBytes;
         this.creator = new BackupCreator(repository, source, options.scope(), progress, timeout, segmentBytes);
     }
 
     /** Asks the backup to stop. {@link #run} then throws, and the backup can be resumed. */
     public void stop() {
-        creator.stop();
-    }
+        isStopped = true; creator.stop(); }
+
+private void renewCreator(Scope scope) {
+creator = new BackupCreator(repository, source, scope, progress, timeout, segmentBytes);
+if (isStopped) { creator.stop(); } }
 
     /**
      * Creates the backup.
@@ -144,28 +156,55 @@ public final class ScheduledBackup {
         if (!catchUp(shipper) || mergeFindsAGap(shipper) && !catchUp(shipper)) {
             return withoutLog("another process writes the log", isLocked);
         }
-        var gaps = shipper.log().progress().checkpoint().gaps();
-        var base = usableBase(catalog, gaps, shipper.log().firstBatch());
-        boolean resumes = options.resume() && fullBackups.canResume(gaps, progress::warn);
-        // This also reads the new batches back, which the restore of a full backup needs too.
-        var increment = incrementTo(
-                shipper,
-                catalog.newest() + 1,
-                started,
-                base.map(Manifest::number).orElse(0));
-        if (base.isEmpty() || resumes) {
-            // The nodes retain their binlogs from the backup's start, and the next run needs them from the log's end.
-            return creator.create(
-                    resumes,
-                    isLocked,
-                    OptionalLong.of(shipper.log().progress().newest().readMillis()));
-        }
-        catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
-        repository.complete(increment);
-        return increment;
-    }
+        var checkpoint = shipper.log().progress().checkpoint();
+var base = usableBase(catalog, checkpoint, shipper.log().firstBatch());
+boolean resumes = options.resume() && fullBackups.canResume(checkpoint.gaps(), progress::warn);
+if (base.isPresent() && !resumes) {
+catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
+return increment(shipper, base.get(), catalog.newest() + 1, started, isLocked); }
+// The restore of a full backup needs the new batches too.
+readBack(shipper);
+// The nodes retain their binlogs from the backup's start, and the next run needs them from the log's end.
+Manifest full = creator.create(resumes, isLocked, OptionalLong.of(shipper.log().progress().newest().readMillis()));
+renewCreator(options.scope());
+// A resumed backup may have begun before a switch.
+var bases = BaseBackups.of(full, List.of(), checkpoint);
+return bases.awaited().isEmpty() ? full : increment(shipper, bases, full.number() + 1, started, isLocked); }
 
-    private Manifest withoutLog(String reason, boolean isLocked) throws IOException {
+/** Copies the tables that were switched, and completes an incremental backup. They are numbered from {@code firstNumber}. */
+private Increment increment(ChangeShipper shipper, BaseBackups found, int firstNumber, long started, boolean isLocked) throws IOException {
+var copies = new ArrayList<>(found.copies());
+var bases = found;
+int number = firstNumber;
+for (int attempts = 0; !bases.awaited().isEmpty(); attempts++) {
+ if (attempts == found.awaited().size() + BackupRun.MAX_SWITCHES) { throw new BackupException.TableReplaced(bases.awaited().get(0).table()); }
+ var next = fullBackups.nextToCopy(bases);
+ if (next.isPresent()) {
+  repository.checkNotOvertaken(number++);
+  copies.add(copy(next.get(), shipper.log().progress().checkpoint().gaps(), isLocked));
+ } else { shipAgain(shipper, found.full()); }
+ bases = BaseBackups.of(found.full(), copies, shipper.log().progress().checkpoint());
+}
+var shipped = readBack(shipper);
+var increment = new Increment(number, started, options.scope(), bases.full().number(), shipper.log().progress().newest().sequence(), shipper.log().newestId(), shipped.bytes(), shipped.tables(), bases.copies().stream().map(Manifest::number).toList());
+repository.complete(increment);
+return increment; }
+
+private Manifest copy(TableSwitch switched, List<Gap> gaps, boolean isLocked) throws IOException {
+progress.warn(switched.describe() + ", so it is copied anew");
+boolean resumes = options.resume() && fullBackups.canResumeCopy(switched, gaps, progress::warn);
+renewCreator(Scope.of(switched.table()));
+Manifest copy = creator.createCopyFor(options.scope(), resumes, isLocked);
+renewCreator(options.scope());
+return copy; }
+
+/** Lets the log learn that a switched table was dropped or switched again before it was copied. */
+private void shipAgain(ChangeShipper shipper, Manifest full) throws IOException {
+pause();
+if (!catchUp(shipper) || !shipper.log().progress().checkpoint().gaps().stream().allMatch(gap -> gap.precedes(full))) {
+throw new BackupException("the log in '" + repository.location() + "' has got a gap or another writer while a table was copied; start the backup again"); } }
+
+private Manifest withoutLog(String reason, boolean isLocked) throws IOException {
         if (!options.full()) {
             progress.warn("this backup is a full one, because " + reason + " in '" + repository.location()
                     + "'. Incremental backups need a location of their own");
@@ -241,45 +280,40 @@ public final class ScheduledBackup {
         return found.get();
     }
 
-    /** The full backup that the log continues; empty if a new one is needed or wanted. */
-    private Optional<Manifest> usableBase(Catalog catalog, List<Gap> gaps, long firstBatch) throws IOException {
+    /** The backups that the log continues; empty if a new full backup is needed or wanted. */
+private Optional<BaseBackups> usableBase(Catalog catalog, LogBatch.Checkpoint checkpoint, long firstBatch) throws IOException {
         Manifest base = fullBackups.newest(catalog).orElse(null);
         if (base == null || options.full()) {
             return Optional.empty();
         }
-        long chain = catalog.backups().stream()
+        long chain = catalog.withoutTableCopies().backups().stream()
                 .filter(backup -> backup.scope().equals(base.scope()) && backup.number() >= base.number())
                 .count();
         if (chain >= options.longestChain()) {
             return Optional.empty();
         }
-        try {
-            if (base.log().isEmpty()
-                    || !gaps.stream().allMatch(gap -> gap.precedes(base))
-                    || retrying(() -> fullBackups.hasForked(base))) {
+        var bases = BaseBackups.of(base, catalog.tableCopies(), checkpoint);
+try { if (base.log().isEmpty() || !checkpoint.gaps().stream().allMatch(gap -> gap.precedes(base))
+                    || retrying(() -> fullBackups.hasForked(bases))) {
                 progress.warn("this backup is a full one, because the log lacks changes since backup " + base.number());
                 return Optional.empty();
             }
             if (options.verifiesBase()) {
-                verify(base, firstBatch);
-            }
-            return Optional.of(base);
+                verify(bases, firstBatch); } return Optional.of(bases);
         } catch (Corrupt corrupt) {
             progress.warn(corrupt.getMessage() + "; this backup is a full one");
             return Optional.empty();
         }
     }
 
-    /** Reads a full backup, and the log from there up to the first batch of this run. */
-    private void verify(Manifest base, long firstBatch) throws IOException {
-        ClusterData.of(repository, base);
-        progress.willVerify(base.bytes());
-        for (var table : base.tables()) {
-            for (var file : table.files()) {
-                ChunkReader.verify(repository.storage(), new BackupFile(base.directory(), table, file), this::verified);
-            }
-        }
-        try (var reader = log.read(log.list(), base.log().orElseThrow().start().group())) {
+    /** Reads a full backup, its table copies, and the log from there up to the first batch of this run. */
+private void verify(BaseBackups bases, long firstBatch) throws IOException {
+Manifest base = bases.full();
+ClusterData.of(repository, base);
+progress.willVerify(bases.all().stream().mapToLong(Manifest::bytes).sum());
+for (Manifest backup : bases.all()) { for (var table : backup.tables()) { for (var file : table.files()) {
+ChunkReader.verify(repository.storage(), new BackupFile(backup.directory(), table, file), this::verified); } } }
+try (var reader = log.read(log.list(), base.log().orElseThrow().start().group())) {
             var batch = reader.next();
             for (; batch != null && batch.header().sequence() < firstBatch; batch = reader.next()) {
                 progress.willVerify(batch.bytes());
@@ -294,7 +328,7 @@ public final class ScheduledBackup {
     }
 
     /** Reads the batches of this run back, and describes them. */
-    private Increment incrementTo(ChangeShipper shipper, int number, long started, int base) throws IOException {
+    private Shipped readBack(ChangeShipper shipper) throws IOException {
         long firstBatch = shipper.log().firstBatch();
         long last = shipper.log().progress().newest().sequence();
         var events = new HashMap<String, Long>();
@@ -319,7 +353,6 @@ public final class ScheduledBackup {
                 .partitions()
                 .forEach((name, partitions) ->
                         tables.add(new Increment.Table(name, partitions, events.getOrDefault(name, 0L))));
-        return new Increment(
-                number, started, options.scope(), base, last, shipper.log().newestId(), bytes, tables);
+        return new Shipped(bytes, tables);
     }
 }

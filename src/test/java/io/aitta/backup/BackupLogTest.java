@@ -49,7 +49,7 @@ class BackupLogTest {
 
     private static LogBatch batch(long sequence) throws IOException {
         long group = sequence - (sequence - 1) % 3;
-        var checkpoint = Optional.of(new Checkpoint("cluster", Manifest.Scope.CLUSTER, List.of(), List.of()))
+        var checkpoint = Optional.of(new Checkpoint("cluster", Manifest.Scope.CLUSTER, List.of(), List.of(), List.of()))
                 .filter(first -> sequence == group);
         var header = new Header(
                 sequence,

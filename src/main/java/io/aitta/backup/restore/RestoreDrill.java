@@ -85,9 +85,11 @@ public final class RestoreDrill {
         Manifest full = newestFirst.get(0);
         var base = newestFirst.stream().skip(1).findFirst().filter(found -> head.isPresent());
         try {
-            replay(full);
-            if (base.isPresent()) {
-                rollForward(head.orElseThrow(), base.get(), full);
+            for (Manifest copy : catalog.tableCopies()) { if (copy.number() > full.number()) { replay(copy); } }
+// The full backup comes last, because its digests are the expected ones.
+replay(full); if (base.isPresent()) {
+                var copies = catalog.tableCopies().stream().filter(copy -> copy.number() < full.number()).toList();
+rollForward(head.orElseThrow(), base.get(), copies, full);
             } else {
                 skipped.add("no changes are replayed, because no log leads from an earlier full backup to backup "
                         + full.number() + "; " + ADVICE);
@@ -119,9 +121,9 @@ public final class RestoreDrill {
         }
     }
 
-    private void rollForward(Head head, Manifest base, Manifest full) throws IOException {
+    private void rollForward(Head head, Manifest base, List<Manifest> copies, Manifest full) throws IOException {
         var end = new LogEnd.AtBatch(head.listing().last());
-        try (var staged = new StagedLog(base, base.scope(), end, temporary)) {
+        try (var staged = new StagedLog(base, copies, base.scope(), end, temporary)) {
             staged.read(
                     repository.log(),
                     head,
@@ -130,7 +132,7 @@ public final class RestoreDrill {
             for (TableBackup table : full.tables()) {
                 var logged = staged.table(table).filter(found -> found.reaches(table));
                 if (logged.isPresent()) {
-                    compare(logged.get().parts(), base, full, table);
+                    compare(logged.get().parts(), logged.get().base(), full, table);
                 } else {
                     skipped.add("table '" + table.name() + "' is not compared, because "
                             + whyNotReached(head, base, full, table));
@@ -145,8 +147,9 @@ public final class RestoreDrill {
                 || full.log()
                         .filter(span -> head.listing().last() <= span.end().batch() + 1)
                         .isPresent();
-        return isTooEarly
-                ? "the log has not caught up yet with backup " + full.number()
+        boolean isSwitched = head.checkpoint().switches().stream().anyMatch(switched -> switched.table().equals(table.name()) && !switched.precedes(base));
+if (isSwitched && !isTooEarly) { return "it was merged, restored or imported since backup " + base.number() + "; " + ADVICE; }
+return isTooEarly ? "the log has not caught up yet with backup " + full.number()
                         + "; wait for the continuous backup, or for the next 'aitta backup create' without --full"
                 : "the log has a gap between backup " + base.number() + " and backup " + full.number() + "; " + ADVICE;
     }

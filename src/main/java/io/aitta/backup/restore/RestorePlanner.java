@@ -1,4 +1,5 @@
 package io.aitta.backup.restore;
+import io.aitta.backup.TableSwitch;
 
 import com.google.common.collect.Lists;
 import io.aitta.backup.Backup;
@@ -47,7 +48,11 @@ final class RestorePlanner implements Closeable {
             Optional<ClusterData> clusterData) {}
 
     private final BackupRepository repository;
-    private final Catalog catalog;
+    
+/** All backups but the table copies, which must never be taken for the newest backup. */
+private final Catalog catalog;
+
+private final Catalog withCopies;
     private final Restore.Options options;
     private final StagedLog.Progress progress;
     private final Consumer<String> warnings;
@@ -62,7 +67,7 @@ final class RestorePlanner implements Closeable {
             Consumer<String> warnings)
             throws IOException {
         this.repository = repository;
-        this.catalog = repository.catalog();
+        this.withCopies = repository.catalog(); this.catalog = withCopies.withoutTableCopies();
         this.options = options;
         this.progress = progress;
         this.warnings = warnings;
@@ -93,7 +98,7 @@ final class RestorePlanner implements Closeable {
     Plan planAgain(RestoreChoice choice) throws IOException {
         Long lastBatch = choice.lastBatch();
         var head = lastBatch == null ? Optional.<Head>empty() : head();
-        if (catalog.backup(choice.backup()).isEmpty() || (lastBatch != null && head.isEmpty())) {
+        if (withCopies.backup(choice.backup()).isEmpty() || (lastBatch != null && head.isEmpty())) {
             throw new BackupException("backup " + choice.backup() + " or its log, which the interrupted restore was"
                     + " reading, has been deleted; start again with --overwrite instead of --resume");
         }
@@ -104,7 +109,7 @@ final class RestorePlanner implements Closeable {
         LogEnd end = period == null
                 ? new LogEnd.AtBatch(lastBatch)
                 : new LogEnd.AtTime(period, options.untilMillis().orElseThrow());
-        return withLog(head.orElseThrow(), end, backup -> backup.number() == choice.backup(), table -> {});
+        return withLog(head.orElseThrow(), end, backup -> backup.isTableCopy() || backup.number() == choice.backup(), table -> {});
     }
 
     /** The end of the log; empty if there is no log. */
@@ -123,7 +128,7 @@ final class RestorePlanner implements Closeable {
     }
 
     private Plan numbered(int number, Consumer<TableBackup> checkEarly) throws IOException {
-        Backup backup = catalog.backup(number)
+        Backup backup = withCopies.backup(number)
                 .orElseThrow(() -> new BackupException(
                         "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
                                 + repository.location() + "'"));
@@ -155,6 +160,11 @@ final class RestorePlanner implements Closeable {
 
     /** What can be restored although a file of the plan's full backup is corrupt. Continues the error's sentence. */
     String adviceForCorrupt(Plan plan) {
+boolean usesCopies = staged != null && staged.tables().stream().anyMatch(table -> table.base().isTableCopy());
+int number = plan.backup().number();
+return (usesCopies ? ". If it is not a file of backup " + number + ", --until " + number + " restores that backup, and --table takes another table. Otherwise that backup is corrupt" : "") + adviceForCorruptFullBackup(plan); }
+
+private String adviceForCorruptFullBackup(Plan plan) {
         String earlier = adviceOfFullBackupBefore(plan.backup());
         if (earlier.isEmpty()) {
             return "; there is no earlier full backup. Replace the file from a copy of the location, or restore the"
@@ -203,7 +213,7 @@ final class RestorePlanner implements Closeable {
                     bases.isEmpty() ? catalog.newest() : overtaking.get().number(), checkEarly);
         }
         Manifest newest = bases.get(bases.size() - 1);
-        if (catalog.lastNamedBatch() > last) {
+        if (withCopies.lastNamedBatch() > last) {
             throw new BackupException.Corrupt("the log has lost its batches after " + last + ", which a backup has"
                     + " seen; --until " + newest.number() + " restores the newest full backup alone");
         }
@@ -237,7 +247,7 @@ final class RestorePlanner implements Closeable {
         boolean isLogged =
                 options.scope().table().map(head.checkpoint().scope()::includes).orElse(true);
         var ranges = isLogged
-                ? RestorableRanges.of(head, catalog, options.scope()).ranges()
+                ? RestorableRanges.of(head, withCopies, options.scope()).ranges()
                 : List.<RestorableRanges.Range>of();
         if (LogEnd.find(head, ranges, millis, options.batch()).orElse(null) instanceof LogEnd.AtTime end) {
             return withLog(head, end, backup -> end.period().firstMillisAfter(backup) <= millis, checkEarly);
@@ -245,19 +255,32 @@ final class RestorePlanner implements Closeable {
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
         throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "
                 + (times.isEmpty() ? "no time yet" : String.join(", and ", times))
-                + ". Choose such a time, or a backup from 'aitta backup list' with --until NUMBER");
-    }
+                + ". Choose such a time, or a backup from 'aitta backup list' with --until NUMBER" + adviceForSwitch(head, ranges, millis)); }
 
-    /** Rolls the newest backup forward that was complete before {@code end}, and is of the log's history. */
+/** Further sentences, if a time cannot be restored because a table was switched. */
+private String adviceForSwitch(Head head, List<RestorableRanges.Range> ranges, long millis) {
+var copies = withCopies.tableCopies();
+var periods = ClockPeriod.of(head).stream().filter(period -> period.hasTime(millis)).toList();
+for (TableSwitch switched : Lists.reverse(head.checkpoint().switches())) {
+if (options.scope().includes(switched.table()) && periods.stream().flatMap(period -> RestorableRanges.holeOf(switched, period, copies).stream()).anyMatch(hole -> hole.contains(millis))) {
+boolean isOfAll = options.scope().table().isEmpty();
+boolean hasStateBefore = (isOfAll || switched.replaces()) && ranges.stream().anyMatch(range -> range.contains(switched.fromMillis()));
+return ". The " + switched.describe() + ", and had not been copied anew by the wanted time"
+ + (hasStateBefore ? "; --until " + Instant.ofEpochMilli(switched.fromMillis()) + " restores the state before that switch" : "")
+ + (isOfAll ? "; --table takes another table" : ""); } }
+return ""; }
+
+/** Rolls the newest backup forward that was complete before {@code end}, and is of the log's history. */
     private Plan withLog(Head head, LogEnd end, Predicate<Manifest> isBeforeEnd, Consumer<TableBackup> checkEarly)
             throws IOException {
         var bases = RestorableRanges.basesOf(head, catalog).stream()
                 .filter(isBeforeEnd)
                 .toList();
-        var forks = new ArrayList<String>();
+        var copies = withCopies.tableCopies().stream().filter(isBeforeEnd).toList();
+var forks = new ArrayList<String>();
         for (Manifest base : Lists.reverse(bases)) {
             try {
-                Plan plan = rollForward(head, base, end, checkEarly);
+                Plan plan = rollForward(head, base, copies, end, checkEarly);
                 forks.forEach(fork -> warnings.accept(fork + "; backup " + base.number() + " is used instead"));
                 return plan;
             } catch (BackupException.Forked fork) {
@@ -270,10 +293,9 @@ final class RestorePlanner implements Closeable {
                         ? "there is no full backup from before batch " + end.lastBatch()
                                 + "; choose a backup from 'aitta backup list' with --until NUMBER"
                         : forks.get(0) + "; --until "
-                                + bases.get(bases.size() - 1).number() + " restores that backup alone");
-    }
+                                + bases.get(bases.size() - 1).number() + " restores the full backup alone"); }
 
-    private Plan rollForward(Head head, Manifest base, LogEnd end, Consumer<TableBackup> checkEarly)
+    private Plan rollForward(Head head, Manifest base, List<Manifest> copies, LogEnd end, Consumer<TableBackup> checkEarly)
             throws IOException {
         rejectIfPartial(base);
         var inBase = tablesOf(base);
@@ -282,7 +304,7 @@ final class RestorePlanner implements Closeable {
                     .filter(inBase::contains)
                     .ifPresent(checkEarly);
         }
-        var log = new StagedLog(base, options.scope(), end, options.temporary());
+        var log = new StagedLog(base, copies, options.scope(), end, options.temporary());
         staged = log;
         log.read(repository.log(), head, progress, header -> false);
         log.checkComplete(warnings);

@@ -1,4 +1,7 @@
 package io.aitta.backup.restore;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import io.aitta.backup.TableSwitch;
 
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
@@ -51,6 +54,8 @@ import org.jspecify.annotations.Nullable;
  * than the file's last index. Whether the log has all of them is decided by indexes and batch numbers, and not by
  * any clock. A clock only matters near the end of a restore to a point in time: see {@link TimeCut}. The
  * changes end where no transaction across partitions is divided: see {@link TransactionCut}.
+ *
+ * <p>A table that was loaded after the backup starts from its own copy instead: see {@link TableSwitch}.
  */
 final class StagedLog implements Closeable {
     /** Receives the number of batches that were read so far, and the number that may have to be read in total. */
@@ -74,7 +79,13 @@ final class StagedLog implements Closeable {
 
     /** One table with its staged changes. A table that was dropped and created again counts as two tables. */
     final class StagedTable {
-        /** The table as it is in the backup; empty if the table was created after the backup. */
+        /** Empty unless the table was loaded after the full backup. */
+private final Optional<TableSwitch> switched;
+
+/** The table's copy if it was switched and has one; otherwise the full backup. */
+private final Manifest base;
+
+/** The table as it is in the backup; empty if the table was created after the backup. */
         private final Optional<TableBackup> inBackup;
 
         /** The table's parts, by their first slot. */
@@ -90,7 +101,7 @@ final class StagedLog implements Closeable {
         private long attachedIn = NOT_COMPARED;
 
         /** Whether the log, up to the batch being read, has every change of the table that the backup lacks. */
-        private boolean continuesBackup = true;
+        private boolean continuesBackup;
 
         /** By partition, the position up to which the log has continued the backup. */
         private Map<Integer, Position> positions = Map.of();
@@ -108,7 +119,10 @@ final class StagedLog implements Closeable {
         private boolean hasReachedTime;
 
         private StagedTable(TableBackup table) {
-            this.inBackup = backup.table(table.name(), table.epoch());
+            this.switched = Optional.ofNullable(switches.get(Id.of(table)));
+this.base = switched.flatMap(found -> found.copyAmong(copies)).orElse(backup);
+this.continuesBackup = switched.isEmpty();
+this.inBackup = base.table(table.name(), table.epoch());
             this.definition = table;
             if (inBackup.isEmpty()) {
                 parts.put(0, new Part(Optional.empty(), new ChangeSpool(SlotRange.ALL, StagedLog.this::newFile)));
@@ -136,7 +150,7 @@ final class StagedLog implements Closeable {
             var cut = transactions.end();
             for (Part part : parts.values()) {
                 part.changes().keepOnly(cut::includes);
-                var full = part.file().map(file -> new BackupFile(backup.directory(), inBackup.orElseThrow(), file));
+                var full = part.file().map(file -> new BackupFile(base.directory(), inBackup.orElseThrow(), file));
                 for (SlotRange slots : part.changes().parts()) {
                     replays.add(new ChangeReplay.Part(
                             slots, full, Optional.of(part.changes()), ChangeReplay.Part.ALL_CHANGES));
@@ -145,7 +159,12 @@ final class StagedLog implements Closeable {
             return replays;
         }
 
-        private boolean hasChanges() {
+        /** The backup that has the table's files, if it has any. */
+Manifest base() { return base; }
+
+private boolean lacksCopy() { return switched.isPresent() && !base.isTableCopy(); }
+
+private boolean hasChanges() {
             return parts.values().stream().anyMatch(part -> part.changes().events() > 0);
         }
 
@@ -163,10 +182,10 @@ final class StagedLog implements Closeable {
             if (attachedIn == logged.attachedIn()) {
                 return;
             }
-            boolean isAfterGap = attachedIn != NOT_COMPARED && hasBegun;
+            boolean isAfterGap = switched.map(found -> found.attachedIn() != logged.attachedIn()).orElse(attachedIn != NOT_COMPARED && hasBegun);
             attachedIn = logged.attachedIn();
-            continuesBackup = !isAfterGap && !logged.positions().isEmpty() && startsWithinBackup(logged.positions());
-            forkCheck = Optional.of(new ForkCheck(backup, logged));
+            continuesBackup = !isAfterGap && !lacksCopy() && !logged.positions().isEmpty() && startsWithinBackup(logged.positions());
+            forkCheck = Optional.of(new ForkCheck(base, logged));
         }
 
         /**
@@ -255,12 +274,19 @@ final class StagedLog implements Closeable {
     private static final long NOT_COMPARED = -1;
 
     private final Manifest backup;
+private final List<Manifest> copies;
     private final Scope scope;
     private final LogEnd end;
     private final Path temporary;
     private final Map<Id, StagedTable> all = new HashMap<>();
 
-    /** The tables that existed at the restored time, by name. */
+    /** The switches after the backup that the reading has not reached yet, the oldest first. */
+private final Queue<TableSwitch> laterSwitches = new ArrayDeque<>();
+
+/** The switches after the backup that the reading has reached. */
+private final Map<Id, TableSwitch> switches = new HashMap<>();
+
+/** The tables that existed at the restored time, by name. */
     private final Map<String, StagedTable> selected = new TreeMap<>();
 
     /** The tables of the last batch that was taken, by name. */
@@ -277,6 +303,9 @@ final class StagedLog implements Closeable {
     /** The newest batch after the backup's end up to which no table lacks changes; 0 if there is none. */
     private long intactBatch;
 
+/** Whether the state of {@link #intactBatch}, or else the backup, has any of the wanted tables. */
+private boolean hasIntactTables;
+
     private Optional<ClusterData> clusterData = Optional.empty();
 
     /** The error of the last log file that could not be read; null if there is none. */
@@ -289,9 +318,10 @@ final class StagedLog implements Closeable {
 
     /**
      * @param backup must have all slots of its tables, and no write after {@code end}
-     * @param scope the tables to restore
+     * @param copies the table copies that have no write after {@code end}
+* @param scope the tables to restore
      */
-    StagedLog(Manifest backup, Scope scope, LogEnd end, Path temporary) {
+    StagedLog(Manifest backup, List<Manifest> copies, Scope scope, LogEnd end, Path temporary) { this.copies = copies;
         this.backup = backup;
         this.scope = scope;
         this.end = end;
@@ -301,6 +331,7 @@ final class StagedLog implements Closeable {
                 selected.put(table.name(), staged(table));
             }
         }
+hasIntactTables = !selected.isEmpty();
     }
 
     private StagedTable staged(TableBackup table) {
@@ -330,6 +361,7 @@ final class StagedLog implements Closeable {
     void read(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
         long first = head.startOf(backup);
         firstBatchOfLog = head.listing().first();
+head.checkpoint().switches().stream().filter(switched -> !switched.precedes(backup)).forEach(laterSwitches::add);
         if (end.lastBatch() <= startBatch()) {
             return;
         }
@@ -401,6 +433,7 @@ final class StagedLog implements Closeable {
             return false;
         }
         checkClock(header);
+reachSwitches(header);
         header.tables().ifPresent(this::follow);
         current = new HashMap<>(chain.tables());
         current.keySet().removeIf(name -> !scope.includes(name));
@@ -420,11 +453,20 @@ final class StagedLog implements Closeable {
         if (isAfterBackup(header) && chain.knowsTables()) {
             select(header);
         }
-        if (header.isAfter(backup) && selected.values().stream().allMatch(table -> table.continuesBackup)) {
-            intactBatch = header.sequence();
-        }
-        return true;
-    }
+        if (header.isAfter(backup) && selected.values().stream().allMatch(table -> table.continuesBackup && header.isAfter(table.base))) { intactBatch = header.sequence(); hasIntactTables = !selected.isEmpty(); } return true; }
+
+private void reachSwitches(Header header) {
+while (!laterSwitches.isEmpty() && laterSwitches.element().batch() <= header.sequence()) {
+TableSwitch switched = laterSwitches.remove();
+var id = new Id(switched.table(), switched.epoch());
+switches.put(id, switched);
+// The backup may have this generation too, but from before the log began to follow it.
+all.remove(id); } }
+
+/** Whether the table was switched during the backup, which has the new generation, and the batch still has the old one. */
+private boolean isSupersededInBackup(Header header, LoggedTable logged) {
+return backup.log().filter(span -> header.sequence() <= span.end().batch() + 1).isPresent()
+ && backup.tables().stream().anyMatch(table -> table.name().equals(logged.name()) && table.epoch() > logged.definition().epoch()); }
 
     /** Whether a batch's tables, users and scripts are at least as new as those of the backup. */
     private boolean isAfterBackup(Header header) {
@@ -460,11 +502,12 @@ final class StagedLog implements Closeable {
         }
         for (LoggedTable logged : current.values()) {
             StagedTable table = staged(logged.definition());
-            if (isBeforeEnd) {
+if (selected.get(logged.name()) != table && selected.containsKey(logged.name()) && isSupersededInBackup(header, logged)) { continue; }
+if (isBeforeEnd) {
                 table.definition = logged.definition();
             }
             // A table that is first seen after the restored time existed then if it has earlier changes.
-            if (isBeforeEnd || selected.get(logged.name()) != table && table.hasChanges()) {
+            if (isBeforeEnd || selected.get(logged.name()) != table && table.switched.isEmpty() && table.hasChanges()) {
                 table.partitions = Math.max(table.partitions, logged.positions().size());
                 selected.put(logged.name(), table);
             }
@@ -514,8 +557,7 @@ final class StagedLog implements Closeable {
         String lacking = "the log has the changes of table '" + name + "' only until "
                 + Instant.ofEpochMilli(table.completeUntil);
         LoggedTable last = current.get(name);
-        if (!table.continuesBackup) {
-            throw incomplete(lacking);
+        if (table.lacksCopy()) { throw withoutCopy(table.switched.orElseThrow()); } else if (!table.continuesBackup) { throw incomplete(lacking);
         } else if (end instanceof LogEnd.AtBatch) {
             if (last != null && previous != null && previous.behind().containsKey(name)) {
                 warnings.accept(lacking + ", because the backup could not read the later ones");
@@ -527,7 +569,13 @@ final class StagedLog implements Closeable {
         }
     }
 
-    private BackupException incomplete(String lacking) {
+    private BackupException withoutCopy(TableSwitch switched) {
+return new BackupException(switched.describe() + ", and the backup had not copied it anew yet, so "
+ + (hasIntactTables ? "the restore can only reach the time of that switch; " + untilOption(intactBatch) + " restores the state before" : "it cannot be restored")
+ + (scope.table().isEmpty() ? ", and --table takes another table" : "")
+ + ". The continuous backup or the next 'aitta backup create' makes the copy"); }
+
+private BackupException incomplete(String lacking) {
         String advice = "; " + untilOption(intactBatch) + " restores the state before";
         if (corrupt != null) {
             return new Corrupt(corrupt.getMessage() + ", so " + lacking + advice);

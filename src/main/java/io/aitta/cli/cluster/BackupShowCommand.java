@@ -17,14 +17,14 @@ import picocli.CommandLine.Command;
         description = {
             "Shows the times that continuous or incremental backups can restore.",
             "'restore --until' accepts any time in these ranges. There are several if changes were lost before they "
-                    + "were shipped, or if the clock jumped. With --table, only that table counts. The exit code is 1 if no time can be "
+                    + "were shipped, if a merge, a restore or an import has replaced a table, or if the clock jumped. With --table, only that table counts. The exit code is 1 if no time can be "
                     + "restored, and 3 if the listing shows that files are missing. This needs no cluster, and does not verify "
                     + "the files.",
             BackupCommand.S3_HELP
         },
         footerHeading =
                 """
-        JSON: {"ranges":[{"from_millis","to_millis","batch"}],"last_batch_millis","behind":{TABLE:MILLIS},"awaits_full_backup"}
+        JSON: {"ranges":[{"from_millis","to_millis","batch"}],"last_batch_millis","behind":{TABLE:MILLIS},"awaits_full_backup","awaited_copies":[TABLE]}
         """,
         footer = {"  aitta backup show s3://backups/shop", "  aitta backup show /backups/shop --table users"})
 final class BackupShowCommand extends BackupCommand.BackupFilesCommand {
@@ -56,6 +56,7 @@ final class BackupShowCommand extends BackupCommand.BackupFilesCommand {
         if (restorable.awaitsFullBackup()) {
             text.append("the newest changes can be restored when the next full backup is complete\n");
         }
-        return text.toString();
+        restorable.awaitedCopies().forEach(table -> text.append("table " + Text.quote(table) + " was merged, restored or imported; its newest state can be restored when its copy is complete\n"));
+return text.toString();
     }
 }

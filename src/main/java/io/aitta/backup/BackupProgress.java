@@ -140,7 +140,7 @@ public final class BackupProgress {
         }
 
         /** Counts a record that was written, and updates the estimate of the partition's size. */
-        void read(BackupBegin begin, BackupRecord record, long fileBytes) {
+        void read(BackupBegin begin, BackupRecord record, long keysOrChanges, long fileBytes) {
             if (record.hasBegin() && begin.getWhole() && !begin.getContinued()) {
                 firstPosition = NONE;
             }
@@ -152,7 +152,7 @@ public final class BackupProgress {
                     estimate = extrapolate(KeyHash.bucketOf(last.getKey().toByteArray()), slots.lastBucket() + 1);
                 }
             }
-            add(ChunkReader.keysOrChanges(begin, record), fileBytes, estimate);
+            add(keysOrChanges, fileBytes, estimate);
         }
 
         private long extrapolate(long position, long end) {

@@ -66,6 +66,9 @@ public interface BackupSource {
          */
         BackupRecord next(Duration timeout);
 
+/** The encoding of the record that {@link #next} has just returned.  */
+default byte[] encode(BackupRecord last) { return last.toByteArray(); }
+
         @Override
         void close();
     }
@@ -130,6 +133,8 @@ public interface BackupSource {
                     public BackupRecord next(Duration timeout) {
                         return stream.next(timeout).orElseThrow();
                     }
+
+@Override public byte[] encode(BackupRecord last) { return stream.lastEncoded(); }
 
                     @Override
                     public void close() {

@@ -45,7 +45,7 @@ public final class ChunkReader implements AutoCloseable {
     private final BackupBegin begin;
     private @Nullable BackupEnd end;
     private long events;
-    private long counted;
+    
     private long at;
 
     /** @throws Corrupt if the file does not exist or has another format */
@@ -109,7 +109,8 @@ public final class ChunkReader implements AutoCloseable {
         }
     }
 
-    private static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
+    /** Whether a file has the size and the checksum of a segment. */
+static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
             throws IOException {
         var crc = new CRC32C();
         byte[] buffer = new byte[(int) Math.min(BUFFER_BYTES, expected.bytes() + 1)];
@@ -151,7 +152,7 @@ public final class ChunkReader implements AutoCloseable {
         BackupRecord record = record();
         if (record.hasEvents()) {
             events += record.getEvents().getEventsCount();
-            counted += keysOrChanges(begin, record);
+            
             return record.getEvents().getEventsList();
         }
         if (!record.hasEnd()) {
@@ -167,33 +168,13 @@ public final class ChunkReader implements AutoCloseable {
         return null;
     }
 
-    /**
-     * Counts the changes in a record or, if it is a record of rows, its keys. The rows that hold the elements of a
-     * collection or the chunks of a large string do not count as keys.
-     */
-    static long keysOrChanges(BackupBegin begin, BackupRecord record) {
-        return record.getEvents().getEventsList().stream()
-                .filter(event -> !begin.getWhole() || event.getKind() != Event.Kind.KIND_FIELDS_CHANGED)
-                .count();
-    }
-
     /** Reads and verifies the whole file, and describes it as the segment with this number. */
     Summary summary(int number) throws IOException {
-        long digest = 0;
-        for (var batch = next(); batch != null; batch = next()) {
-            digest += begin.getWhole() ? batch.stream().mapToLong(RowDigest::of).sum() : 0;
-        }
-        var segment = new Segment(
-                number,
-                !begin.getWhole(),
-                counted,
-                at,
-                Long.toHexString(whole.getValue()),
-                begin.getWhole() ? Long.toHexString(digest) : "");
-        return new Summary(segment, begin, requireNonNull(end));
-    }
+        var totals = new SegmentTotals(begin);
+for (var batch = next(); batch != null; batch = next()) { totals.add(batch); }
+return totals.summary(number, at, whole.getValue(), requireNonNull(end)); }
 
-    private BackupRecord record() throws IOException {
+private BackupRecord record() throws IOException {
         long recordAt = at;
         var header = ByteBuffer.wrap(read(ChunkWriter.HEADER_BYTES));
         int length = header.getInt();

@@ -1,4 +1,6 @@
 package io.aitta.backup;
+import java.util.Arrays;
+import io.aitta.common.Invariant;
 
 import io.aitta.proto.v1.BackupRecord;
 import java.io.IOException;
@@ -13,31 +15,34 @@ final class ChunkWriter implements AutoCloseable {
     static final int HEADER_BYTES = 2 * Integer.BYTES;
 
     private final BackupStorage.Upload out;
-    private boolean isEmpty = true;
+    private final CRC32C whole = new CRC32C();
+private long bytes;
 
     ChunkWriter(BackupStorage storage, String name) throws IOException {
         this.out = storage.create(name);
     }
 
-    /** Returns the number of bytes by which the file has grown. */
-    int write(BackupRecord record) throws IOException {
-        int magicBytes = isEmpty ? BackupFormat.MAGIC_BYTES : 0;
-        if (isEmpty) {
-            out.write(BackupFormat.WRITTEN.magic());
-            isEmpty = false;
-        }
-        byte[] payload = BackupFormat.compress(record.toByteArray());
-        var crc = new CRC32C();
-        crc.update(payload);
-        out.write(ByteBuffer.allocate(HEADER_BYTES)
-                .putInt(payload.length)
-                .putInt((int) crc.getValue())
-                .array());
-        out.write(payload);
-        return magicBytes + HEADER_BYTES + payload.length;
-    }
+    /** Appends an encoded {@code BackupRecord}, and returns the number of bytes by which the file has grown. */
+long write(byte[] record) throws IOException {
+long before = bytes;
+if (bytes == 0) { append(BackupFormat.WRITTEN.magic()); }
+byte[] payload = BackupFormat.compress(record);
+// Reading the file back compares only its checksum, which is computed after the compression.
+Invariant.check(Arrays.equals(BackupFormat.WRITTEN.decompress(payload, record.length), record), "a compressed record differs from its original");
+var crc = new CRC32C();
+crc.update(payload);
+append(ByteBuffer.allocate(HEADER_BYTES).putInt(payload.length).putInt((int) crc.getValue()).array());
+append(payload);
+return bytes - before; }
 
-    /**
+private void append(byte[] part) throws IOException { whole.update(part); bytes += part.length; out.write(part); }
+
+long bytes() { return bytes; }
+
+/** The CRC32C of the file so far. */
+long checksum() { return whole.getValue(); }
+
+/**
      * Commits the file after its last record. If another run has resumed the same backup and committed this segment
      * first, that run's file is kept.
      */

@@ -261,15 +261,8 @@ final class PartitionBackup {
          * that it makes obsolete.
          */
         private List<Segment> addSegment(int number) throws IOException {
-            if (!storage.exists(name(number))) {
-                var request = nextRequest();
-                retrying(() -> write(request, name(number)));
-            }
-            Summary summary;
-            try (var reader = new ChunkReader(storage, name(number))) {
-                summary = reader.summary(number);
-            }
-            var discarded = state.add(summary);
+            Summary summary = storedSegment(number);
+var discarded = state.add(summary);
             if (!state.isComplete()) {
                 // Store the summary, so that a resumed run need not read the segment again.
                 ChecksummedJson.create(storage, name(number) + SUMMARY, summary);
@@ -281,7 +274,15 @@ final class PartitionBackup {
             return discarded;
         }
 
-        private ReadPartitionRequest nextRequest() {
+        private Summary storedSegment(int number) throws IOException {
+if (!storage.exists(name(number))) {
+var request = nextRequest();
+Summary written = retrying(() -> write(request, number));
+if (ChunkReader.isUnchanged(storage, name(number), written.segment(), bytes -> {})) { return written; } }
+// The file is corrupt, or another run has written it.
+try (var reader = new ChunkReader(storage, name(number))) { return reader.summary(number); } }
+
+private ReadPartitionRequest nextRequest() {
             return restarts >= MAX_RESTARTS && !state.isExtending()
                     ? state.wholePartition()
                     : state.nextRequest(segmentBytes);
@@ -330,23 +331,22 @@ private BackupRecord receive(BackupSource.Reading reading) {
             return record;
         }
 
-        private BackupEnd write(ReadPartitionRequest request, String file) throws IOException {
-            try (var reading = source.read(table, request);
-                    var writer = new ChunkWriter(storage, file)) {
-                BackupBegin begin = null;
-                while (true) {
-                    BackupRecord record = receive(reading);
-                    begin = checked(begin, record, request);
-                    meter.read(begin, record, writer.write(record));
-                    if (record.hasEnd()) {
-                        writer.finish();
-                        return record.getEnd();
-                    }
-                }
-            }
-        }
+        private Summary write(ReadPartitionRequest request, int number) throws IOException {
+try (var reading = source.read(table, request); var writer = new ChunkWriter(storage, name(number))) {
+BackupRecord record = receive(reading);
+BackupBegin begin = checked(null, record, request);
+var totals = new SegmentTotals(begin);
+while (true) {
+meter.read(begin, record, totals.add(record.getEvents().getEventsList()), writer.write(reading.encode(record)));
+if (record.hasEnd()) { break; }
+record = receive(reading);
+checked(begin, record, request); }
+if (record.getEnd().getEvents() != totals.events()) {
+throw new BackupException("the node's response to reading " + describe() + " holds " + totals.events() + " events instead of " + record.getEnd().getEvents()); }
+writer.finish();
+return totals.summary(number, writer.bytes(), writer.checksum(), record.getEnd()); } }
 
-        /** Checks that a record follows the protocol, so that a wrong response is never written to a file. */
+/** Checks that a record follows the protocol, so that a wrong response is never written to a file. */
         private BackupBegin checked(@Nullable BackupBegin begin, BackupRecord record, ReadPartitionRequest request) {
             boolean expected = begin == null
                     ? record.hasBegin() && matches(record.getBegin(), request)

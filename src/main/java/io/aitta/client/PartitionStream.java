@@ -1,4 +1,12 @@
 package io.aitta.client;
+import com.google.protobuf.UnsafeByteOperations;
+import java.io.InputStream;
+import java.io.IOException;
+import io.grpc.KnownLength;
+import io.grpc.Status;
+import io.grpc.MethodDescriptor;
+import java.io.DataInputStream;
+import com.google.protobuf.ByteString;
 
 import static java.util.Objects.requireNonNull;
 
@@ -26,21 +34,37 @@ public final class PartitionStream implements AutoCloseable {
     private static final int WINDOW = 8;
 
     /** Either a record or the end of the stream; exactly one field is non-null. */
-    private record Arrival(@Nullable BackupRecord record, @Nullable AittaException end) {}
+    private record Arrival(@Nullable Received record, @Nullable AittaException end) {}
+
+private record Received(BackupRecord message, ByteString encoded) {}
+
+private static final MethodDescriptor<ReadPartitionRequest, Received> METHOD = BackupGrpc.getReadPartitionMethod().toBuilder(BackupGrpc.getReadPartitionMethod().getRequestMarshaller(), new KeepingMarshaller()).build();
+
+/** Decodes a record, and keeps its encoding. */
+private static final class KeepingMarshaller implements MethodDescriptor.Marshaller<Received> {
+@Override public InputStream stream(Received record) { return record.encoded().newInput(); }
+
+@Override public Received parse(InputStream in) {
+try {
+byte[] encoded = in instanceof KnownLength ? new byte[in.available()] : in.readAllBytes();
+if (in instanceof KnownLength) { new DataInputStream(in).readFully(encoded); }
+return new Received(BackupRecord.parseFrom(encoded), UnsafeByteOperations.unsafeWrap(encoded));
+} catch (IOException e) { throw Status.INTERNAL.withDescription("a record of a partition cannot be decoded").withCause(e).asRuntimeException(); } } }
 
     private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
     private final Router router;
     private final Endpoint node;
     private final ClientCall<?, ?> stream;
     private boolean ended;
+private ByteString lastEncoded = ByteString.EMPTY;
 
     PartitionStream(Transport transport, Router router, ReadPartitionRequest request) {
         this.router = router;
         this.node = router.pick(request.getTable(), request.getPartition());
         this.stream = transport.open(
-                node, BackupGrpc.getReadPartitionMethod(), request, new Transport.StreamObserver<BackupRecord>() {
+                node, METHOD, request, new Transport.StreamObserver<Received>() {
                     @Override
-                    public void next(BackupRecord record) {
+                    public void next(Received record) {
                         router.stats().responded(node);
                         arrivals.add(new Arrival(record, null));
                     }
@@ -84,7 +108,7 @@ public final class PartitionStream implements AutoCloseable {
             arrivals.add(arrival);
             throw arrival.end();
         }
-        BackupRecord record = requireNonNull(arrival.record());
+        Received received = requireNonNull(arrival.record()); BackupRecord record = received.message(); lastEncoded = received.encoded();
         ended = record.hasEnd();
         if (!ended) {
             stream.request(1);
@@ -92,7 +116,10 @@ public final class PartitionStream implements AutoCloseable {
         return Optional.of(record);
     }
 
-    /** Cancels the stream. Idempotent. */
+    /** The last record as the node has sent it. For a caller that stores records, this is cheaper than encoding them again. */
+public byte[] lastEncoded() { return lastEncoded.toByteArray(); }
+
+/** Cancels the stream. Idempotent. */
     @Override
     public void close() {
         stream.cancel("the stream was closed", null);

@@ -174,7 +174,7 @@ public final class StoredTables implements AutoCloseable {
                 var page = reading(() -> view.everything(after, RECORD_ROWS, RECORD_BYTES));
                 after = page.next();
                 hasMoreRows = after != null;
-                record.setEvents(BackupEvents.newBuilder().addAllEvents(RowEvents.of(page.rows())));
+                record.setEvents(RowEvents.of(page.rows()).decode());
                 events += record.getEvents().getEventsCount();
                 bytesLeft -= record.getEvents().getSerializedSize();
             } else {

@@ -5,7 +5,7 @@ import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import java.util.List;
 
-/** Hashes a sequence of byte strings. The digests in the manifests of backups depend on it, so it must never change. */
+/** Hashes a sequence of byte strings.  */
 public final class ItemHash {
     private ItemHash() {}
 

@@ -130,7 +130,7 @@ final class PartitionReader {
         this.untilIndex = request.getUntilIndex();
     }
 
-    /** Returns the next record; empty after the end. */
+    /** Returns the next record, to be serialized (see {@link RowEvents#toWireRecord}); empty after the end. */
     CompletionStage<Optional<BackupRecord>> next() {
         if (!ready.isEmpty() || ended) {
             return CompletableFuture.completedFuture(Optional.ofNullable(ready.poll()));
@@ -415,7 +415,7 @@ final class PartitionReader {
 
     private void addRows(ScanReply.Page page) {
         checkSnapshot(page.index());
-        add(RowEvents.of(page.rows().rows()));
+        var rows = RowEvents.of(page.rows().rows()); add(rows.toWireRecord(), rows.count());
         next = page.rows().next();
         if (next == null) {
             end();
@@ -466,12 +466,10 @@ final class PartitionReader {
     }
 
     private void add(List<Event> more) {
-        events += more.size();
-        var record = BackupRecord.newBuilder()
-                .setEvents(BackupEvents.newBuilder().addAllEvents(more))
-                .build();
-        bytes += more.isEmpty() ? 0 : record.getSerializedSize();
-        ready.add(record);
+        add(BackupRecord.newBuilder().setEvents(BackupEvents.newBuilder().addAllEvents(more)).build(), more.size()); }
+
+private void add(BackupRecord record, int count) { events += count; bytes += count == 0 ? 0 : record.getSerializedSize();
+ready.add(record);
     }
 
     private void end() {

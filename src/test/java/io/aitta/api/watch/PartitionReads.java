@@ -1,4 +1,5 @@
 package io.aitta.api.watch;
+import com.google.protobuf.InvalidProtocolBufferException;
 
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -19,9 +20,11 @@ public final class PartitionReads {
         var reader = new PartitionReader(partitions, id, request, version, TimeUnit.HOURS.toNanos(1));
         var records = new ArrayList<BackupRecord>();
         do {
-            records.add(reader.next().toCompletableFuture().join().orElseThrow());
+            records.add(asReceived(reader.next().toCompletableFuture().join().orElseThrow()));
         } while (!records.get(records.size() - 1).hasEnd());
         reader.close();
         return records;
     }
+
+private static BackupRecord asReceived(BackupRecord sent) { try { return BackupRecord.parseFrom(sent.toByteArray()); } catch (InvalidProtocolBufferException e) { throw new AssertionError(e); } }
 }

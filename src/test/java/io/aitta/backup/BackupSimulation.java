@@ -51,13 +51,14 @@ final class BackupSimulation implements AutoCloseable {
         /** Periods and ages come from the cluster's clock. */
         CLOCK_ORDERS,
         /** The binlog lacks a write that the store has. All checksums are right, so only the drill can find that. */
-        BINLOG_LACKS_A_WRITE
-    }
+        BINLOG_LACKS_A_WRITE,
+/** A loaded table is followed from its first log entry, as if it had been created empty. */
+LOADS_ARE_NOT_COPIED }
 
     private static final int ACTIONS = 60;
     private static final int KEYS = 24;
     private static final Duration RETENTION = Duration.ofHours(2);
-    private static final Pattern ADVICE = Pattern.compile("--until (\\d{4}-\\S+Z@\\d+|batch:\\d+|\\d+\\b)");
+    private static final Pattern ADVICE = Pattern.compile("--until (\\d{4}-\\S+Z(?:@\\d+)?|batch:\\d+|\\d+\\b)");
 
     private static final class Killed extends RuntimeException {
         private static final long serialVersionUID = 1L;
@@ -96,6 +97,7 @@ final class BackupSimulation implements AutoCloseable {
     private ContinuousBackup second;
     private SimulatedNode snapshot;
     private int values;
+private int switches;
 
     /** The moment up to which the log is known to be complete. */
     private int shipped;
@@ -122,6 +124,7 @@ final class BackupSimulation implements AutoCloseable {
                 Duration.ZERO,
                 64);
         world.lacksMonotonicClock = bug == Bug.CLOCK_ORDERS;
+world.hidesLoads = bug == Bug.LOADS_ARE_NOT_COPIED;
         if (bug == Bug.POSITIONS_NAME_NO_HISTORY) {
             world.records = record -> {
                 var without = record.toBuilder();
@@ -166,7 +169,7 @@ final class BackupSimulation implements AutoCloseable {
 
     private void act() throws IOException {
         write(random.nextInt(5));
-        switch (random.nextInt(28)) {
+        switch (random.nextInt(30)) {
             case 0, 1, 2, 3 -> ship();
             case 4, 5, 6 -> withFaults("ship", false, () -> world.ship(process));
             case 7 -> withFaults("merge", true, () -> maintain(process));
@@ -185,13 +188,14 @@ final class BackupSimulation implements AutoCloseable {
             case 22, 23 -> checkNewest();
             case 24 -> checkFailedRestore();
             case 25 -> withFaults("a scheduled backup beside the follower", true, this::schedule);
+case 26, 27 -> load();
             default -> checkTime(history.get(random.nextInt(history.size())));
         }
     }
 
     private void actOnSchedule() throws IOException {
         write(random.nextInt(5));
-        switch (random.nextInt(22)) {
+        switch (random.nextInt(24)) {
             case 0, 1 -> scheduleAndRestore();
             case 2, 3 -> ship();
             case 4, 5, 6, 7 -> withFaults("a scheduled backup", false, this::schedule);
@@ -205,6 +209,7 @@ final class BackupSimulation implements AutoCloseable {
             case 17 -> damage();
             case 18 -> checkNewest();
             case 19 -> checkNumbered();
+case 20, 21 -> load();
             default -> checkTime(history.get(random.nextInt(history.size())));
         }
     }
@@ -268,7 +273,26 @@ final class BackupSimulation implements AutoCloseable {
         record();
     }
 
-    /** Parent and child get a change near the split, so that their positions have fingerprints. */
+    private void load() throws IOException {
+long generation = world.node.beginLoad();
+if (random.nextBoolean()) { ship(); }
+switchTo(generation);
+if (random.nextBoolean()) { ship(); checkNewest(); } }
+
+/** The end of a merge, which keeps the keys, or of an import, which may also create its table. */
+private void switchTo(long generation) {
+String table = random.nextBoolean() ? "a" : "b";
+say("switch " + table);
+switches++;
+var rows = new TreeMap<String, String>();
+IntStream.range(0, KEYS / 2).forEach(i -> rows.put(key(), "value-" + values++));
+world.node.switchTo(table, generation, random.nextBoolean() ? rows : world.node.content().getOrDefault(table, rows));
+record();
+if (rollsBack) {
+// A disk that was put back uses the same epochs again, so the position needs a fingerprint.
+write(table, key(), "value-" + values++); } }
+
+/** Parent and child get a change near the split, so that their positions have fingerprints. */
     private void split() {
         String table = table();
         String key = key();
@@ -376,9 +400,8 @@ final class BackupSimulation implements AutoCloseable {
         if (!backup.isWriting()) {
             return;
         }
-        backup.merge();
-        for (int i = 0; backup.backUpIfDue(); i++) {
-            assertThat(i).as("full backups in a row").isLessThan(4);
+        backup.merge(); int switchesBefore = switches;
+        for (int i = 0; backup.backUpIfDue(); i++) { assertThat(i).as("full backups in a row").isLessThan(4 + switches - switchesBefore);
         }
         backup.report();
     }
@@ -424,8 +447,7 @@ final class BackupSimulation implements AutoCloseable {
             }
             if (meanwhile.nextInt(8) == 0) {
                 isNested[0] = true;
-                write(2);
-                if (shipsMeanwhile) {
+                write(2); if (meanwhile.nextInt(12) == 0) { switchTo(world.node.beginLoad()); } if (shipsMeanwhile) {
                     tolerating(() -> world.ship(process));
                 }
                 isNested[0] = false;

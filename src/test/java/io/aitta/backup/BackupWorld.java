@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import io.aitta.proto.v1.Partition;
 
 import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.Manifest.Scope;
@@ -56,6 +57,11 @@ final class BackupWorld implements BackupSource, AutoCloseable {
 
     /** Whether the backup's own clock jumps with that of the cluster, so that it cannot notice the jump. */
     volatile boolean lacksMonotonicClock;
+
+/** Whether the topology does not tell a loaded table from one that was created empty. */
+volatile boolean hidesLoads;
+
+volatile List<Partition> sizes = List.of();
 
     /** Whether 'backup create' runs. It waits in a loop of its own, so each of its rounds takes time. */
     private volatile boolean isScheduled;
@@ -128,11 +134,14 @@ final class BackupWorld implements BackupSource, AutoCloseable {
         return restore(until, new SimulatedTarget(), temporary);
     }
 
-    Restored restore(String until, SimulatedTarget target, Path temporaryDirectory) throws IOException {
+    Restored restore(String until, SimulatedTarget target, Path temporaryDirectory) throws IOException { return restore(Scope.CLUSTER, until, target, temporaryDirectory); }
+
+Map<String, String> restoreTable(String table, String until) throws IOException { return restore(Scope.of(table), until, new SimulatedTarget(), temporary).content().get(table); }
+
+private Restored restore(Scope scope, String until, SimulatedTarget target, Path temporaryDirectory) throws IOException {
         boolean isNumber = until.matches("\\d+");
         String[] timeAndBatch = until.replace("batch:", "@").split("@");
-        var options = new Restore.Options(
-                Scope.CLUSTER,
+        var options = new Restore.Options(scope,
                 Optional.empty(),
                 isNumber ? OptionalInt.of(Integer.parseInt(until)) : OptionalInt.empty(),
                 isNumber || timeAndBatch[0].isEmpty()
@@ -149,7 +158,7 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     @Override
     public Topology topology() {
         step.run();
-        return node.topology();
+        var topology = node.topology().toBuilder(); if (hidesLoads) { topology.getTablesBuilderList().forEach(Table.Builder::clearLoadSource); } return topology.build();
     }
 
     @Override
@@ -200,4 +209,6 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     public List<List<String>> indexes(Table table) {
         return List.of();
     }
+
+@Override public List<Partition> partitionsWithLoad(Optional<String> table) { return sizes; }
 }

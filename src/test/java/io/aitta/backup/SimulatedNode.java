@@ -90,7 +90,7 @@ final class SimulatedNode {
         }
     }
 
-    private record Table(long epoch, List<Partition> partitions) {}
+    private record Table(long epoch, String loadSource, List<Partition> partitions) {}
 
     private final TreeMap<String, Table> tables = new TreeMap<>();
     private long epoch = 1;
@@ -110,8 +110,7 @@ final class SimulatedNode {
         copy.turns = turns;
         tables.forEach((name, table) -> copy.tables.put(
                 name,
-                new Table(
-                        table.epoch(),
+                new Table(table.epoch(), table.loadSource(),
                         new ArrayList<>(
                                 table.partitions().stream().map(Partition::copy).toList()))));
         return copy;
@@ -129,10 +128,21 @@ final class SimulatedNode {
     }
 
     void create(String table) {
-        tables.put(table, new Table(++epoch, new ArrayList<>(List.of(new Partition()))));
+        tables.put(table, new Table(++epoch, "", new ArrayList<>(List.of(new Partition()))));
     }
 
-    void drop(String table) {
+    /** Returns the creation epoch of a generation that the topology does not show yet. */
+long beginLoad() { return ++epoch; }
+
+/** Replaces or creates a table, with one partition. The entries of the load have no changes. */
+void switchTo(String table, long generation, Map<String, String> rows) {
+var partition = new Partition();
+partition.rows.putAll(rows);
+partition.index = 3;
+tables.put(table, new Table(generation, "load", new ArrayList<>(List.of(partition))));
+epoch++; }
+
+void drop(String table) {
         tables.remove(table);
         epoch++;
     }
@@ -286,7 +296,7 @@ final class SimulatedNode {
         tables.forEach((name, table) -> {
             topology.addTablesBuilder()
                     .setName(name)
-                    .setCreatedEpoch(table.epoch())
+                    .setCreatedEpoch(table.epoch()).setLoadSource(table.loadSource())
                     .setSharded(true)
                     .setReplicas(1)
                     .setPartitions(table.partitions().size());

@@ -1,4 +1,5 @@
 package io.aitta.backup;
+import java.util.OptionalLong;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -18,6 +19,8 @@ final class SimulatedStorage implements BackupStorage {
 
     volatile boolean overwrites;
     volatile boolean hasOverwritten;
+
+volatile OptionalLong freeBytes = OptionalLong.empty();
 
     /** Is called with a description before each request, and also after each one that changes a file. It may throw. */
     volatile Consumer<String> step = request -> {};
@@ -104,4 +107,6 @@ final class SimulatedStorage implements BackupStorage {
 
     @Override
     public void close() {}
+
+@Override public OptionalLong freeBytes() { return freeBytes; }
 }

@@ -76,7 +76,7 @@ final class RedisCopy {
                     + "'; give that table with --table, or another database");
         } else if (!stored.clusterId().equals(start.clusterId()) || stored.tableEpoch() != start.tableEpoch()) {
             throw new TransferFailure(address + " has an export from another cluster, or from an earlier table '"
-                    + start.table() + "'" + RedisDatabase.START_AGAIN);
+                    + start.table() + "', which was merged, replaced or dropped since" + RedisDatabase.START_AGAIN);
         } else if (!resumes || stored.follows() != start.follows()) {
             throw new TransferFailure(address + " has an export that is not finished; continue it with "
                     + (stored.follows() ? "'--follow --resume' or --finish" : "--resume, and without --follow"));

@@ -59,7 +59,7 @@ final class MigrationsCommand extends AdminCliCommand {
             if (isJson()) {
                 display.show(format(response, MigrationsCommand::text));
             } else {
-                progress.update(summary, response.getMigrationsList());
+                progress.update(summary, response.getMigrationsList(), response.getPlanned());
             }
             return untilDone && MovesReport.isIdle(response) ? Status.done(response) : Status.pending(summary);
         });

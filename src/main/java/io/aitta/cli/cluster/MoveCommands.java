@@ -93,7 +93,7 @@ final class MoveCommands {
             if (MovesReport.hasEnded(now)) {
                 return Status.done(now);
             }
-            progress.update("waiting for move " + move.getId(), List.of(now));
+            progress.update("waiting for move " + move.getId(), List.of(now), 0);
             return Status.pending(MovesReport.line(now));
         }
     }

@@ -70,7 +70,7 @@ final class RebalanceCommand extends AdminCliCommand {
     /** The rebalance is complete when no move is running and a new plan would be empty. */
     private Status<RebalanceResponse> poll(RebalanceResponse started, String table, MovesProgress progress) {
         var moves = migrations(table, true);
-        progress.update(MovesReport.summary(moves), moves.getMigrationsList());
+        progress.update(MovesReport.summary(moves), moves.getMigrationsList(), moves.getPlanned());
         if (moves.getEpoch() < started.getEpoch() || !MovesReport.isIdle(moves)) {
             return Status.pending(MovesReport.summary(moves));
         }

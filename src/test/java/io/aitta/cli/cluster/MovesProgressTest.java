@@ -1,4 +1,7 @@
 package io.aitta.cli.cluster;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.TimeUnit;
+import java.util.List;
 
 import static io.aitta.cli.cluster.CannedResponses.move;
 import static io.aitta.cli.cluster.CannedResponses.moves;
@@ -39,8 +42,8 @@ class MovesProgressTest {
 
     @Test
     void withoutATerminalEachUpdateIsALine() {
-        var progress = new MovesProgress(new ProgressDisplay(to, false));
-        progress.update("1 left", FIRST.getMigrationsList());
+        var progress = new MovesProgress(new ProgressDisplay(to, false), () -> 0);
+        progress.update("1 left", FIRST.getMigrationsList(), 0);
         assertThat(shown())
                 .as("what had ended before is no news")
                 .isEqualTo(
@@ -48,9 +51,9 @@ class MovesProgressTest {
                 move 2: users/3 n1 -> n4 (drain) snapshot, 50 %, 1.9 MiB of 9.5 MiB
                 1 left
                 """);
-        progress.update("1 left", SECOND.getMigrationsList());
+        progress.update("1 left", SECOND.getMigrationsList(), 0);
         assertThat(shown()).as("a percent is no news").isEmpty();
-        progress.update("0 left", LAST.getMigrationsList());
+        progress.update("0 left", LAST.getMigrationsList(), 0);
         assertThat(shown())
                 .isEqualTo(
                         """
@@ -61,35 +64,44 @@ class MovesProgressTest {
 
     @Test
     void atATerminalTheBlockIsRedrawnAndFinishedMovesStay() {
-        var progress = new MovesProgress(new ProgressDisplay(to, true));
-        progress.update("1 left", FIRST.getMigrationsList());
+        var progress = new MovesProgress(new ProgressDisplay(to, true), () -> 0);
+        progress.update("1 left", FIRST.getMigrationsList(), 0);
         assertThat(shown())
                 .isEqualTo("\r" + CLEAR + "1 left\n" //
                         + "ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED\n"
                         + " 2  users/3    n1 -> n4  drain  snapshot  [========        ] 50 %    0  1.9 MiB of 9.5 MiB\n"
                         + END);
-        progress.update("1 left", SECOND.getMigrationsList());
+        progress.update("1 left", SECOND.getMigrationsList(), 0);
         assertThat(shown())
                 .isEqualTo("\u001b[3A\r" + CLEAR + "1 left\n"
                         + "ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED\n"
                         + " 2  users/3    n1 -> n4  drain  snapshot  [========        ] 51 %   12  -\n"
                         + END);
-        progress.update("0 left", LAST.getMigrationsList());
+        progress.update("0 left", LAST.getMigrationsList(), 0);
         assertThat(shown())
                 .isEqualTo("\u001b[3A\r" + CLEAR + "move 2: users/3 n1 -> n4 (drain) done after 1m5s\n0 left\n" + END);
-        progress.update("0 left", LAST.getMigrationsList());
+        progress.update("0 left", LAST.getMigrationsList(), 0);
         assertThat(shown()).as("nothing has changed").isEmpty();
     }
 
     @Test
     void theBlockIsNeverHigherThanASmallTerminal() {
-        var progress = new MovesProgress(new ProgressDisplay(to, true));
+        var progress = new MovesProgress(new ProgressDisplay(to, true), () -> 0);
         progress.update(
                 "100 left",
                 moves(IntStream.rangeClosed(1, 100)
                                 .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.MIGRATION_PHASE_WAITING, 0))
                                 .toArray(Migration.Builder[]::new))
-                        .getMigrationsList());
+                        .getMigrationsList(), 0);
         assertThat(shown().lines().toList()).hasSizeLessThan(24).contains("and 84 more");
     }
+
+@Test void theTimeLeftIncludesThePlannedMoves() {
+var nanos = new AtomicLong();
+var progress = new MovesProgress(new ProgressDisplay(to, false), nanos::get);
+progress.update("2 left", FIRST.getMigrationsList(), 1);
+nanos.set(TimeUnit.SECONDS.toNanos(6));
+var later = FIRST.getMigrations(1).toBuilder().setPercent(72).setReceivedBytes(8_000_000);
+progress.update("2 left", List.of(later.build()), 1);
+assertThat(shown()).endsWith("about 12s left\n"); }
 }

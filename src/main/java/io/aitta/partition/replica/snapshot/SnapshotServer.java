@@ -1,4 +1,6 @@
 package io.aitta.partition.replica.snapshot;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletableFuture;
 
 import static java.util.Objects.requireNonNull;
 
@@ -39,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * that it has, and the transfer resumes there. For that, a snapshot stays open for {@link SnapshotLimits#resumeTimeout}
  * after its last chunk. A request for a closed snapshot is rejected: only a request for the first row opens a snapshot.
  *
- * <p>Runs on the dispatcher for bulk work, because it reads the store.
+ * <p>Runs on the dispatcher for bulk work, because it reads the store. Rows are read in tasks beside the actor, one at a time
+ * for each transfer, so that the transfers of a node are not limited to one core and one disk request together.
  */
 public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Command> {
 
@@ -77,7 +80,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record Pull(NodeId receiver, long transfer, long correlation, Position position, Consumer<Reply> replyTo)
             implements Command {}
 
-    private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure)
+    private record RowsRead(Transfer transfer, Pull pull, ReplicaStore.@Nullable Chunk rows, @Nullable Throwable failure) implements Command {}
+
+private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure)
             implements Command {}
 
     /** The receiver no longer needs the snapshot. A timer sends this too, if the receiver is silent for too long. */
@@ -129,9 +134,12 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         /** Where the next chunk begins; null after the last row, and after the last entry. */
         @Nullable
         Position next;
-        /** The request for which the binlog is being read; null if there is none. */
+        /** The request for which the store or the binlog is being read; null if there is none. */
         @Nullable
         Pull reading;
+
+/** The last read of rows, even if its request was cancelled. Until it is done, it alone may use the snapshot. */
+CompletableFuture<?> rowsRead = CompletableFuture.completedFuture(null);
         /**
          * The bytes by which the responses so far have exceeded the chunk size, and that no {@link Skipped} response
          * has made up for yet.
@@ -152,7 +160,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
                     replica.historyBytesOfSnapshot(snapshot.applyState().getAppliedIndex(), totalBytes);
         }
 
-        void report(boolean isComplete) {
+        void closeSnapshot() { var unused = rowsRead.whenComplete((rows, failure) -> snapshot.close()); }
+
+void report(boolean isComplete) {
             long index = snapshot.applyState().getAppliedIndex();
             replica.onSnapshotSent(
                     receiver, new OutgoingSnapshot(id, index, totalBytes + historyBytes, sentBytes, isComplete));
@@ -189,7 +199,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Pull.class, this::onPull)
-                .onMessage(HistoryRead.class, this::onHistoryRead)
+                .onMessage(RowsRead.class, this::onRowsRead)
+.onMessage(HistoryRead.class, this::onHistoryRead)
                 .onMessage(Continue.class, next -> serve(openTransfer(next.transfer())))
                 .onMessage(Release.class, release -> close(release.transfer()))
                 .onSignal(PostStop.class, stop -> onPostStop())
@@ -281,7 +292,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     /** Responds to waiting requests, as far as the bandwidth limit allows. */
     private Behavior<Command> serve(Transfer transfer) {
         while (!transfer.waiting.isEmpty()
-                && transfer.reading == null
+                && transfer.reading == null && transfer.rowsRead.isDone()
                 && !timers.isTimerActive(new Continue(transfer.id))) {
             var pull = transfer.waiting.remove();
             if (transfer.next == null) {
@@ -292,22 +303,34 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             } else if (transfer.next instanceof Position.AfterEntry after) {
                 readHistory(transfer, pull, after.index());
             } else {
-                sendRows(transfer, pull, ((Position.AfterRow) transfer.next).row());
+                readRows(transfer, pull, ((Position.AfterRow) transfer.next).row());
             }
         }
         return this;
     }
 
-    private void sendRows(Transfer transfer, Pull pull, byte @Nullable [] afterRow) {
-        ReplicaStore.Chunk rows;
-        try {
-            rows = transfer.snapshot.next(afterRow, limits.chunkBytes());
-        } catch (StoreException e) {
-            close(transfer.id);
-            pull.replyTo().accept(new RetryLater(reportFailure(transfer.replica, e)));
-            return;
-        }
-        transfer.next = rows.isLast() ? null : new Position.AfterRow(transfer.replica.id(), rows.lastRow());
+    private void readRows(Transfer transfer, Pull pull, byte @Nullable [] afterRow) {
+var read = CompletableFuture.supplyAsync(() -> transfer.snapshot.next(afterRow, limits.chunkBytes()), getContext().getExecutionContext());
+transfer.reading = pull;
+transfer.rowsRead = read;
+getContext().pipeToSelf(read, (rows, failure) -> new RowsRead(transfer, pull, rows, failure)); }
+
+private Behavior<Command> onRowsRead(RowsRead read) {
+var transfer = read.transfer();
+if (open.get(transfer.id) != transfer) { return this; }
+if (transfer.reading != read.pull()) {
+// The receiver has named another position meanwhile.
+return serve(transfer); }
+transfer.reading = null;
+if (read.rows() != null) { sendRows(transfer, read.pull(), read.rows()); return serve(transfer); }
+Throwable failure = read.failure() instanceof CompletionException wrapper ? wrapper.getCause() : read.failure();
+if (!(failure instanceof StoreException ofStore)) { throw new IllegalStateException("reading a snapshot of " + transfer.replica.id() + " failed", failure); }
+close(transfer.id);
+read.pull().replyTo().accept(new RetryLater(reportFailure(transfer.replica, ofStore)));
+return this; }
+
+private void sendRows(Transfer transfer, Pull pull, ReplicaStore.Chunk rows) {
+transfer.next = rows.isLast() ? null : new Position.AfterRow(transfer.replica.id(), rows.lastRow());
         var chunk = new Chunk(transfer.snapshot.applyState(), rows, transfer.totalBytes, maxWindow());
         send(transfer, pull, chunk, rows.rows().length);
     }
@@ -368,13 +391,13 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         if (transfer != null) {
             limits.outgoing.decrementAndGet();
             transfer.waiting.clear();
-            transfer.snapshot.close();
+            transfer.closeSnapshot();
         }
         return this;
     }
 
     private Behavior<Command> onPostStop() {
-        open.values().forEach(transfer -> transfer.snapshot.close());
+        open.values().forEach(Transfer::closeSnapshot);
         open.clear();
         return this;
     }

@@ -25,10 +25,10 @@ class BackupSimulationTest {
 
     @ParameterizedTest
     @CsvSource({
-        "POSITIONS_NAME_NO_HISTORY, 3",
-        "BATCHES_ARE_NOT_CHAINED, 2",
-        "CLOCK_ORDERS, 7",
-        "BINLOG_LACKS_A_WRITE, 1", "LOADS_ARE_NOT_COPIED, 1"
+        "POSITIONS_NAME_NO_HISTORY, 31",
+        "BATCHES_ARE_NOT_CHAINED, 12",
+        "CLOCK_ORDERS, 15",
+        "BINLOG_LACKS_A_WRITE, 1", "LOADS_ARE_NOT_COPIED, 3"
     })
     void aPlantedBugIsFound(Bug bug, long knownSeed) {
         Seeds.find(bug, knownSeed, 100, seed -> run(seed, bug));

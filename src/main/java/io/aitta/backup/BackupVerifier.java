@@ -31,7 +31,9 @@ public final class BackupVerifier {
     /** The progress: the files that are complete, the bytes that were read, and the size of all files. */
     public record State(int files, long bytes, long totalBytes) {}
 
-    private final BackupRepository repository;
+    private record Fork(String table, long epoch, String problem) {}
+
+private final BackupRepository repository;
     private final Consumer<State> listener;
     private final List<String> problems = new ArrayList<>();
 
@@ -41,7 +43,10 @@ public final class BackupVerifier {
     /** By table, the comparisons of the log with that backup that are in progress. */
     private final Map<String, ForkCheck> forkChecks = new HashMap<>();
 
-    /** The table copies, by the batch after which each began. */
+    /** The failed comparisons, of the tables that the log still has. */
+private final List<Fork> forks = new ArrayList<>();
+
+/** The table copies, by the batch after which each began. */
 private final ListMultimap<Long, Manifest> copiesByStart = ArrayListMultimap.create();
 
 private int files;
@@ -106,7 +111,8 @@ var unseen = new ArrayList<>(catalog.increments());
                 catalog,
                 batch -> unseen.removeIf(
                         backup -> backup.batch() == batch.header().sequence() && backup.batchId() == batch.id()));
-        unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
+        forks.forEach(fork -> problems.add(fork.problem()));
+unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
                 + " lost batch " + backup.batch()));
     }
 
@@ -130,15 +136,9 @@ var unseen = new ArrayList<>(catalog.increments());
                 } catch (BackupException.Corrupt corrupt) {
                     problems.add(corrupt.getMessage());
                     forkChecks.clear();
-                } catch (BackupException.Forked fork) {
-                    problems.add(fork.getMessage() + ". The next 'aitta backup create' replaces it with a full backup");
-                    forkChecks.clear();
-                }
-            }
-        }
-    }
+                } } } }
 
-    /** Checks that the log is of the same history as the newest full backup, from which a restore starts. */
+/** Checks that the log is of the same history as the newest full backup, from which a restore starts. */
     private void checkHistory(Catalog catalog, LogBatch batch, LogChain chain) throws IOException {
         batch.header()
                 .checkpoint()
@@ -154,10 +154,8 @@ var unseen = new ArrayList<>(catalog.increments());
             batch.forEach(
                     Manifest.Scope.CLUSTER, (stream, changes) -> Optional.ofNullable(forkChecks.get(stream.table()))
                             .ifPresent(check -> check.see(stream, changes)));
-            forkChecks.forEach((name, check) ->
-                    check.advance(batch.header(), requireNonNull(chain.tables().get(name))));
-            forkChecks.values().removeIf(ForkCheck::isDone);
-        }
+            forkChecks.entrySet().removeIf(check -> advance(check.getValue(), batch, requireNonNull(chain.tables().get(check.getKey())))); }
+batch.header().tables().ifPresent(tables -> forks.removeIf(fork -> tables.stream().noneMatch(table -> table.name().equals(fork.table()) && table.definition().epoch() == fork.epoch())));
         if (base.flatMap(Manifest::log)
                 .filter(span -> span.start().batch() == batch.header().sequence())
                 .isPresent()) {
@@ -167,7 +165,12 @@ var logged = chain.tables().get(copy.scope().table().orElseThrow());
 if (logged != null && base.isPresent() && base.get().number() < copy.number()) { forkChecks.put(logged.name(), new ForkCheck(copy, logged)); } }
     }
 
-    /** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
+    /** Returns whether the check has ended. */
+private boolean advance(ForkCheck check, LogBatch batch, LogBatch.LoggedTable table) {
+try { check.advance(batch.header(), table); return check.isDone(); }
+catch (BackupException.Forked fork) { forks.add(new Fork(table.name(), table.definition().epoch(), fork.getMessage() + ". The next 'aitta backup create' replaces it with a full backup")); return true; } }
+
+/** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
     private void verifyEndsOfLog(Catalog catalog, long firstBatch) throws IOException {
         var log = repository.log();
         var listing = log.list();

@@ -123,6 +123,24 @@ shipped(process);
 process.backUpIfDue();
 assertThat(world.restore("").content()).isEqualTo(world.node.content()); }
 
+@Test void aForkNoLongerMattersOnceItsTableIsReplaced() throws IOException {
+var process = world.start();
+shipped(process);
+var disk = world.node.copy();
+write("a", "only in the full backup");
+process.backUpIfDue();
+world.node = disk;
+shipped(process);
+shipped(process);
+assertThatThrownBy(() -> world.restore("")).hasMessageContaining("the cluster has lost");
+assertThat(world.verify()).singleElement().asString().contains("the cluster has lost");
+
+load("a");
+shipped(process);
+process.backUpIfDue();
+assertThat(world.restore("").content()).isEqualTo(world.node.content());
+assertThat(world.verify()).isEmpty(); }
+
 @Test void aCopyWithoutSpaceIsRejectedBeforeItBegins() throws IOException {
 world.backUp(false, false);
 load("a");

@@ -109,6 +109,9 @@ private final Manifest base;
         /** Empty until the table's positions in the log were compared with the backup. */
         private Optional<ForkCheck> forkCheck = Optional.empty();
 
+/** Present if the log is of another history. That matters only if the table still exists at the restored time. */
+private Optional<BackupException.Forked> fork = Optional.empty();
+
         private final Map<Integer, TimeCut> cuts = new HashMap<>();
         private final TransactionCut transactions = new TransactionCut();
 
@@ -170,7 +173,7 @@ private boolean hasChanges() {
 
         /** Whether the staged changes lead to the end of each file of a later backup of this table. */
         boolean reaches(TableBackup later) {
-            return later.files().stream().allMatch(file -> hasReached(file.partition(), file.index()));
+            return fork.isEmpty() && later.files().stream().allMatch(file -> hasReached(file.partition(), file.index()));
         }
 
         private boolean hasReached(int partition, long index) {
@@ -261,7 +264,7 @@ private boolean hasChanges() {
             hasReachedTime |= end instanceof LogEnd.AtTime time
                     && time.period().hasBatch(header.sequence())
                     && completeUntil >= time.millis();
-            forkCheck.ifPresent(check -> check.advance(header, logged));
+            try { forkCheck.ifPresent(check -> check.advance(header, logged)); } catch (BackupException.Forked found) { fork = Optional.of(found); continuesBackup = false; }
             for (Stream stream : header.streams()) {
                 if (stream.table().equals(logged.name())) {
                     stream.splits().forEach((child, index) -> transactions.split(stream.partition(), child, index));
@@ -359,7 +362,11 @@ hasIntactTables = !selected.isEmpty();
      * @throws BackupException if the clocks do not tell where the wanted time is
      */
     void read(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
-        long first = head.startOf(backup);
+        stage(log, head, progress, isEnough);
+for (StagedTable table : selected.values()) { if (table.fork.isPresent()) { throw table.fork.get(); } } }
+
+private void stage(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
+long first = head.startOf(backup);
         firstBatchOfLog = head.listing().first();
 head.checkpoint().switches().stream().filter(switched -> !switched.precedes(backup)).forEach(laterSwitches::add);
         if (end.lastBatch() <= startBatch()) {

@@ -160,7 +160,7 @@ CompletableFuture<?> rowsRead = CompletableFuture.completedFuture(null);
                     replica.historyBytesOfSnapshot(snapshot.applyState().getAppliedIndex(), totalBytes);
         }
 
-        void closeSnapshot() { var unused = rowsRead.whenComplete((rows, failure) -> snapshot.close()); }
+        void closeSnapshot() { rowsRead.whenComplete((rows, failure) -> snapshot.close()); }
 
 void report(boolean isComplete) {
             long index = snapshot.applyState().getAppliedIndex();

@@ -1,34 +1,22 @@
 package io.aitta.backup;
 
 import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
-import static java.util.Objects.requireNonNull;
 
 import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.LogSpan;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
-import io.aitta.backup.PartitionBackup.Copy;
 import io.aitta.client.AittaException;
-import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
-import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -127,13 +115,16 @@ public final class BackupCreator {
      * @param startedMillis an earlier time to count as the backup's start; empty for now
      */
     Manifest create(boolean resume, boolean isLocked, OptionalLong startedMillis) throws IOException {
-return create(resume, isLocked, startedMillis, Optional.empty()); }
+        return create(resume, isLocked, startedMillis, Optional.empty());
+    }
 
-/** Like {@link #create}, for a {@linkplain Manifest#isTableCopy table copy} that supplements the backups of a scope. */
-Manifest createCopyFor(Scope ofLog, boolean resume, boolean isLocked) throws IOException {
-return create(resume, isLocked, OptionalLong.empty(), Optional.of(ofLog)); }
+    /** Like {@link #create}, for a {@linkplain Manifest#isTableCopy table copy} that supplements the backups of a scope. */
+    Manifest createCopyFor(Scope ofLog, boolean resume, boolean isLocked) throws IOException {
+        return create(resume, isLocked, OptionalLong.empty(), Optional.of(ofLog));
+    }
 
-private Manifest create(boolean resume, boolean isLocked, OptionalLong startedMillis, Optional<Scope> copyFor) throws IOException {
+    private Manifest create(boolean resume, boolean isLocked, OptionalLong startedMillis, Optional<Scope> copyFor)
+            throws IOException {
         var catalog = repository.catalog();
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
         var resumed = resume ? repository.resumable(catalog) : Optional.<Begun>empty();
@@ -144,11 +135,11 @@ private Manifest create(boolean resume, boolean isLocked, OptionalLong startedMi
         }
         var clusterData = scope.tablesOnly() ? Optional.<ClusterData>empty() : Optional.of(clusterData(source));
         long storeBytes = estimateSize(begun);
-if (resumed.isEmpty()) {
+        if (resumed.isEmpty()) {
             // Without a lock, an unfinished backup may still be in progress, so it is left for Retention to delete.
             discard(isLocked ? catalog.unfinished() : List.of());
             checkSpace(storeBytes);
-repository.begin(begun);
+            repository.begin(begun);
         }
         if (clusterData.isPresent()) {
             clusterData.get().writeTo(storage, begun.directory());
@@ -215,34 +206,48 @@ repository.begin(begun);
     }
 
     /** Returns the size of the tables in the stores of their primaries, as far as it is known. */
-private long estimateSize(Begun begun) {
-var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
-try {
-var partitions = source.partitionsWithLoad(begun.scope().table()).stream().filter(partition -> tables.contains(partition.getTable())).toList();
-progress.expect(partitions);
-return partitions.stream().mapToLong(partition -> partition.getLoad().getStoreBytes()).sum();
-} catch (AittaException e) {
-progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: " + e.messageWithReason());
-return 0;
-} }
+    private long estimateSize(Begun begun) {
+        var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
+        try {
+            var partitions = source.partitionsWithLoad(begun.scope().table()).stream()
+                    .filter(partition -> tables.contains(partition.getTable()))
+                    .toList();
+            progress.expect(partitions);
+            return partitions.stream()
+                    .mapToLong(partition -> partition.getLoad().getStoreBytes())
+                    .sum();
+        } catch (AittaException e) {
+            progress.warn("the sizes of the partitions are unknown, so the time that is left may be wrong: "
+                    + e.messageWithReason());
+            return 0;
+        }
+    }
 
-/**
- * A backup is compressed less than a store, but has none of its overwritten rows. So its size is known only within a
- * factor of about two, and only a backup that cannot be expected to fit is rejected.
- */
-private void checkSpace(long storeBytes) throws IOException {
-long free = storage.freeBytes().orElse(Long.MAX_VALUE);
-String sizes = "'" + repository.location() + "' has " + (free >> 20) + " MiB of free space, and the tables take " + (storeBytes >> 20) + " MiB in the cluster";
-if (free < storeBytes / 2) { throw new BackupException(sizes + ", so they were not copied; make space there, or choose another location"); }
-if (free < 2 * storeBytes) { progress.warn(sizes + "; their backup may need twice as much"); }
-}
+    /**
+     * A backup is compressed less than a store, but has none of its overwritten rows. So its size is known only within a
+     * factor of about two, and only a backup that cannot be expected to fit is rejected.
+     */
+    private void checkSpace(long storeBytes) throws IOException {
+        long free = storage.freeBytes().orElse(Long.MAX_VALUE);
+        String sizes = "'" + repository.location() + "' has " + (free >> 20)
+                + " MiB of free space, and the tables take " + (storeBytes >> 20) + " MiB in the cluster";
+        if (free < storeBytes / 2) {
+            throw new BackupException(
+                    sizes + ", so they were not copied; make space there, or choose another location");
+        }
+        if (free < 2 * storeBytes) {
+            progress.warn(sizes + "; their backup may need twice as much");
+        }
+    }
 
-/** Whether a table is a loaded generation that has replaced the table with this name and creation epoch. */
-static boolean succeeds(Table table, String name, long epoch) {
-return table.getName().equals(name) && table.getCreatedEpoch() > epoch && !table.getLoadSource().isEmpty();
-}
+    /** Whether a table is a loaded generation that has replaced the table with this name and creation epoch. */
+    static boolean succeeds(Table table, String name, long epoch) {
+        return table.getName().equals(name)
+                && table.getCreatedEpoch() > epoch
+                && !table.getLoadSource().isEmpty();
+    }
 
-static ClusterData clusterData(BackupSource source) {
+    static ClusterData clusterData(BackupSource source) {
         try {
             return source.clusterData();
         } catch (AittaException e) {
@@ -296,7 +301,8 @@ static ClusterData clusterData(BackupSource source) {
                                 start,
                                 logEnd.filter(end -> end.batch() > start.batch())
                                         .orElse(start),
-                                begun.topologyEpoch())), copyFor);
+                                begun.topologyEpoch())),
+                copyFor);
         // Reading verifies the checksum.
         ClusterData.of(repository, manifest);
         return manifest;
@@ -313,5 +319,4 @@ static ClusterData clusterData(BackupSource source) {
             Thread.currentThread().interrupt();
         }
     }
-
 }

@@ -22,13 +22,15 @@ public class BackupException extends RuntimeException {
     }
 
     /** The cluster has another generation of a table than the one that was being read. */
-static final class TableReplaced extends BackupException {
-private static final long serialVersionUID = 1L;
+    static final class TableReplaced extends BackupException {
+        private static final long serialVersionUID = 1L;
 
-TableReplaced(String table) { super("the table '" + table + "' was replaced during the backup; start the backup again"); }
-}
+        TableReplaced(String table) {
+            super("the table '" + table + "' was replaced during the backup; start the backup again");
+        }
+    }
 
-/** A backup and the log are of different histories, so the log cannot continue that backup. */
+    /** A backup and the log are of different histories, so the log cannot continue that backup. */
     public static final class Forked extends BackupException {
         private static final long serialVersionUID = 1L;
 

@@ -44,7 +44,6 @@ public final class BackupRepository implements Closeable {
     /** The lock of the process that makes a numbered backup. */
     static final String LOCK = "lock";
 
-    
     private static final String INCREMENT = ".increment.json";
     private static final Pattern MANIFEST = Pattern.compile("\\d{6,9}(\\.increment)?\\.json");
     private static final Pattern DIRECTORY = Pattern.compile("\\d{6,9}-[0-9a-f]{12}");
@@ -121,15 +120,26 @@ public final class BackupRepository implements Closeable {
         /** The full backups with exactly this scope, the oldest first. */
         public List<Manifest> fullBackups(Manifest.Scope scope) {
             return manifests().stream()
-                    .filter(backup -> backup.holdsAllData() && !backup.isTableCopy() && backup.scope().equals(scope)).toList(); }
+                    .filter(backup -> backup.holdsAllData()
+                            && !backup.isTableCopy()
+                            && backup.scope().equals(scope))
+                    .toList();
+        }
 
-/** The backups that supplement a full backup after a {@link TableSwitch}, the oldest first. */
-public List<Manifest> tableCopies() { return manifests().stream().filter(Manifest::isTableCopy).toList(); }
+        /** The backups that supplement a full backup after a {@link TableSwitch}, the oldest first. */
+        public List<Manifest> tableCopies() {
+            return manifests().stream().filter(Manifest::isTableCopy).toList();
+        }
 
-/** This catalog with only the backups that stand for their whole scope. */
-public Catalog withoutTableCopies() {
-  return new Catalog(backups.stream().filter(backup -> !(backup instanceof Manifest full && full.isTableCopy())).toList(), unreadable, directories);
-}
+        /** This catalog with only the backups that stand for their whole scope. */
+        public Catalog withoutTableCopies() {
+            return new Catalog(
+                    backups.stream()
+                            .filter(backup -> !(backup instanceof Manifest full && full.isTableCopy()))
+                            .toList(),
+                    unreadable,
+                    directories);
+        }
 
         /** The newest batch of the log that any backup has seen; 0 if there is none. */
         public long lastNamedBatch() {

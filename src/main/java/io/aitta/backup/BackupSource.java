@@ -66,8 +66,10 @@ public interface BackupSource {
          */
         BackupRecord next(Duration timeout);
 
-/** The encoding of the record that {@link #next} has just returned.  */
-default byte[] encode(BackupRecord last) { return last.toByteArray(); }
+        /** The encoding of the record that {@link #next} has just returned.  */
+        default byte[] encode(BackupRecord last) {
+            return last.toByteArray();
+        }
 
         @Override
         void close();
@@ -134,7 +136,10 @@ default byte[] encode(BackupRecord last) { return last.toByteArray(); }
                         return stream.next(timeout).orElseThrow();
                     }
 
-@Override public byte[] encode(BackupRecord last) { return stream.lastEncoded(); }
+                    @Override
+                    public byte[] encode(BackupRecord last) {
+                        return stream.lastEncoded();
+                    }
 
                     @Override
                     public void close() {

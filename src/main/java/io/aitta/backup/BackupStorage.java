@@ -1,5 +1,4 @@
 package io.aitta.backup;
-import java.util.OptionalLong;
 
 import java.io.Closeable;
 import java.io.IOException;
@@ -7,6 +6,7 @@ import java.io.InputStream;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * Where the files of backups are. A name is relative, with slashes. A file appears completely or not at all, and is never
@@ -49,8 +49,10 @@ public interface BackupStorage extends Closeable {
 
     Upload create(String name) throws IOException;
 
-/** The space that is left for new files; empty if the storage has no known limit. The caller holds a {@link #lock}. */
-default OptionalLong freeBytes() throws IOException { return OptionalLong.empty(); }
+    /** The space that is left for new files; empty if the storage has no known limit. The caller holds a {@link #lock}. */
+    default OptionalLong freeBytes() throws IOException {
+        return OptionalLong.empty();
+    }
 
     /** Deletes a file, if it exists. */
     void delete(String name) throws IOException;

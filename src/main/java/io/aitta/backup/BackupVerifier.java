@@ -1,9 +1,9 @@
 package io.aitta.backup;
-import com.google.common.collect.ListMultimap;
-import com.google.common.collect.ArrayListMultimap;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.ListMultimap;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.Manifest.TableBackup;
 import java.io.IOException;
@@ -33,7 +33,7 @@ public final class BackupVerifier {
 
     private record Fork(String table, long epoch, String problem) {}
 
-private final BackupRepository repository;
+    private final BackupRepository repository;
     private final Consumer<State> listener;
     private final List<String> problems = new ArrayList<>();
 
@@ -44,12 +44,12 @@ private final BackupRepository repository;
     private final Map<String, ForkCheck> forkChecks = new HashMap<>();
 
     /** The failed comparisons, of the tables that the log still has. */
-private final List<Fork> forks = new ArrayList<>();
+    private final List<Fork> forks = new ArrayList<>();
 
-/** The table copies, by the batch after which each began. */
-private final ListMultimap<Long, Manifest> copiesByStart = ArrayListMultimap.create();
+    /** The table copies, by the batch after which each began. */
+    private final ListMultimap<Long, Manifest> copiesByStart = ArrayListMultimap.create();
 
-private int files;
+    private int files;
     private long bytes;
     private long bytesRead;
     private long totalBytes;
@@ -105,14 +105,15 @@ private int files;
 
     /** Verifies the log. Its size is not known in advance, so the reported total grows as the log is read. */
     private void verifyLog(Catalog catalog) throws IOException {
-        catalog.tableCopies().forEach(copy -> copy.log().ifPresent(span -> copiesByStart.put(span.start().batch(), copy)));
-var unseen = new ArrayList<>(catalog.increments());
+        catalog.tableCopies().forEach(copy -> copy.log()
+                .ifPresent(span -> copiesByStart.put(span.start().batch(), copy)));
+        var unseen = new ArrayList<>(catalog.increments());
         readLog(
                 catalog,
                 batch -> unseen.removeIf(
                         backup -> backup.batch() == batch.header().sequence() && backup.batchId() == batch.id()));
         forks.forEach(fork -> problems.add(fork.problem()));
-unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
+        unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be restored, because the log has"
                 + " lost batch " + backup.batch()));
     }
 
@@ -136,9 +137,12 @@ unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be 
                 } catch (BackupException.Corrupt corrupt) {
                     problems.add(corrupt.getMessage());
                     forkChecks.clear();
-                } } } }
+                }
+            }
+        }
+    }
 
-/** Checks that the log is of the same history as the newest full backup, from which a restore starts. */
+    /** Checks that the log is of the same history as the newest full backup, from which a restore starts. */
     private void checkHistory(Catalog catalog, LogBatch batch, LogChain chain) throws IOException {
         batch.header()
                 .checkpoint()
@@ -154,23 +158,46 @@ unseen.forEach(backup -> problems.add("backup " + backup.number() + " cannot be 
             batch.forEach(
                     Manifest.Scope.CLUSTER, (stream, changes) -> Optional.ofNullable(forkChecks.get(stream.table()))
                             .ifPresent(check -> check.see(stream, changes)));
-            forkChecks.entrySet().removeIf(check -> advance(check.getValue(), batch, requireNonNull(chain.tables().get(check.getKey())))); }
-batch.header().tables().ifPresent(tables -> forks.removeIf(fork -> tables.stream().noneMatch(table -> table.name().equals(fork.table()) && table.definition().epoch() == fork.epoch())));
+            forkChecks
+                    .entrySet()
+                    .removeIf(check -> advance(
+                            check.getValue(),
+                            batch,
+                            requireNonNull(chain.tables().get(check.getKey()))));
+        }
+        batch.header()
+                .tables()
+                .ifPresent(tables -> forks.removeIf(fork -> tables.stream()
+                        .noneMatch(table -> table.name().equals(fork.table())
+                                && table.definition().epoch() == fork.epoch())));
         if (base.flatMap(Manifest::log)
                 .filter(span -> span.start().batch() == batch.header().sequence())
                 .isPresent()) {
-            chain.tables().forEach((name, logged) -> forkChecks.put(name, new ForkCheck(base.orElseThrow(), logged))); }
-for (Manifest copy : copiesByStart.get(batch.header().sequence())) {
-var logged = chain.tables().get(copy.scope().table().orElseThrow());
-if (logged != null && base.isPresent() && base.get().number() < copy.number()) { forkChecks.put(logged.name(), new ForkCheck(copy, logged)); } }
+            chain.tables().forEach((name, logged) -> forkChecks.put(name, new ForkCheck(base.orElseThrow(), logged)));
+        }
+        for (Manifest copy : copiesByStart.get(batch.header().sequence())) {
+            var logged = chain.tables().get(copy.scope().table().orElseThrow());
+            if (logged != null && base.isPresent() && base.get().number() < copy.number()) {
+                forkChecks.put(logged.name(), new ForkCheck(copy, logged));
+            }
+        }
     }
 
     /** Returns whether the check has ended. */
-private boolean advance(ForkCheck check, LogBatch batch, LogBatch.LoggedTable table) {
-try { check.advance(batch.header(), table); return check.isDone(); }
-catch (BackupException.Forked fork) { forks.add(new Fork(table.name(), table.definition().epoch(), fork.getMessage() + ". The next 'aitta backup create' replaces it with a full backup")); return true; } }
+    private boolean advance(ForkCheck check, LogBatch batch, LogBatch.LoggedTable table) {
+        try {
+            check.advance(batch.header(), table);
+            return check.isDone();
+        } catch (BackupException.Forked fork) {
+            forks.add(new Fork(
+                    table.name(),
+                    table.definition().epoch(),
+                    fork.getMessage() + ". The next 'aitta backup create' replaces it with a full backup"));
+            return true;
+        }
+    }
 
-/** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
+    /** Verifies that nothing is missing at either end of the log, and that its newest changes can be restored. */
     private void verifyEndsOfLog(Catalog catalog, long firstBatch) throws IOException {
         var log = repository.log();
         var listing = log.list();
@@ -192,13 +219,24 @@ catch (BackupException.Forked fork) { forks.add(new Fork(table.name(), table.def
                     + ". The next 'aitta backup create' continues it with a full backup");
         }
         if (problems.isEmpty() && base.isPresent()) {
-            log.head(listing).ifPresent(head -> verifyNewestState(RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER))); } }
+            log.head(listing)
+                    .ifPresent(head -> verifyNewestState(RestorableRanges.of(head, catalog, Manifest.Scope.CLUSTER)));
+        }
+    }
 
-private void verifyNewestState(RestorableRanges restorable) {
-if (restorable.awaitsFullBackup()) { problems.add("the log has a gap after the newest backup, so its newest changes" + " cannot be restored. The next 'aitta backup create' closes the gap"); }
-restorable.awaitedCopies().forEach(table -> problems.add("table '" + table + "' was merged, restored or imported, so its newest state cannot be restored until" + " the continuous backup or the next 'aitta backup create' has copied it")); }
+    private void verifyNewestState(RestorableRanges restorable) {
+        if (restorable.awaitsFullBackup()) {
+            problems.add("the log has a gap after the newest backup, so its newest changes"
+                    + " cannot be restored. The next 'aitta backup create' closes the gap");
+        }
+        restorable
+                .awaitedCopies()
+                .forEach(table -> problems.add("table '" + table
+                        + "' was merged, restored or imported, so its newest state cannot be restored until"
+                        + " the continuous backup or the next 'aitta backup create' has copied it"));
+    }
 
-private void verify(Manifest manifest, TableBackup table) throws IOException {
+    private void verify(Manifest manifest, TableBackup table) throws IOException {
         if (!table.hasAllSlots()) {
             problems.add("backup " + manifest.number() + " lacks some partitions of table '" + table.name() + "'");
             return;

@@ -1,4 +1,5 @@
 package io.aitta.backup;
+
 import java.util.ArrayList;
 import java.util.List;
 

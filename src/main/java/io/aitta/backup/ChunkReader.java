@@ -45,7 +45,7 @@ public final class ChunkReader implements AutoCloseable {
     private final BackupBegin begin;
     private @Nullable BackupEnd end;
     private long events;
-    
+
     private long at;
 
     /** @throws Corrupt if the file does not exist or has another format */
@@ -110,7 +110,7 @@ public final class ChunkReader implements AutoCloseable {
     }
 
     /** Whether a file has the size and the checksum of a segment. */
-static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
+    static boolean isUnchanged(BackupStorage storage, String name, Segment expected, LongConsumer progress)
             throws IOException {
         var crc = new CRC32C();
         byte[] buffer = new byte[(int) Math.min(BUFFER_BYTES, expected.bytes() + 1)];
@@ -152,7 +152,7 @@ static boolean isUnchanged(BackupStorage storage, String name, Segment expected,
         BackupRecord record = record();
         if (record.hasEvents()) {
             events += record.getEvents().getEventsCount();
-            
+
             return record.getEvents().getEventsList();
         }
         if (!record.hasEnd()) {
@@ -171,10 +171,13 @@ static boolean isUnchanged(BackupStorage storage, String name, Segment expected,
     /** Reads and verifies the whole file, and describes it as the segment with this number. */
     Summary summary(int number) throws IOException {
         var totals = new SegmentTotals(begin);
-for (var batch = next(); batch != null; batch = next()) { totals.add(batch); }
-return totals.summary(number, at, whole.getValue(), requireNonNull(end)); }
+        for (var batch = next(); batch != null; batch = next()) {
+            totals.add(batch);
+        }
+        return totals.summary(number, at, whole.getValue(), requireNonNull(end));
+    }
 
-private BackupRecord record() throws IOException {
+    private BackupRecord record() throws IOException {
         long recordAt = at;
         var header = ByteBuffer.wrap(read(ChunkWriter.HEADER_BYTES));
         int length = header.getInt();

@@ -1,10 +1,9 @@
 package io.aitta.backup;
-import java.util.Arrays;
-import io.aitta.common.Invariant;
 
-import io.aitta.proto.v1.BackupRecord;
+import io.aitta.common.Invariant;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
@@ -16,33 +15,49 @@ final class ChunkWriter implements AutoCloseable {
 
     private final BackupStorage.Upload out;
     private final CRC32C whole = new CRC32C();
-private long bytes;
+    private long bytes;
 
     ChunkWriter(BackupStorage storage, String name) throws IOException {
         this.out = storage.create(name);
     }
 
     /** Appends an encoded {@code BackupRecord}, and returns the number of bytes by which the file has grown. */
-long write(byte[] record) throws IOException {
-long before = bytes;
-if (bytes == 0) { append(BackupFormat.WRITTEN.magic()); }
-byte[] payload = BackupFormat.compress(record);
-// Reading the file back compares only its checksum, which is computed after the compression.
-Invariant.check(Arrays.equals(BackupFormat.WRITTEN.decompress(payload, record.length), record), "a compressed record differs from its original");
-var crc = new CRC32C();
-crc.update(payload);
-append(ByteBuffer.allocate(HEADER_BYTES).putInt(payload.length).putInt((int) crc.getValue()).array());
-append(payload);
-return bytes - before; }
+    long write(byte[] record) throws IOException {
+        long before = bytes;
+        if (bytes == 0) {
+            append(BackupFormat.WRITTEN.magic());
+        }
+        byte[] payload = BackupFormat.compress(record);
+        // Reading the file back compares only its checksum, which is computed after the compression.
+        Invariant.check(
+                Arrays.equals(BackupFormat.WRITTEN.decompress(payload, record.length), record),
+                "a compressed record differs from its original");
+        var crc = new CRC32C();
+        crc.update(payload);
+        append(ByteBuffer.allocate(HEADER_BYTES)
+                .putInt(payload.length)
+                .putInt((int) crc.getValue())
+                .array());
+        append(payload);
+        return bytes - before;
+    }
 
-private void append(byte[] part) throws IOException { whole.update(part); bytes += part.length; out.write(part); }
+    private void append(byte[] part) throws IOException {
+        whole.update(part);
+        bytes += part.length;
+        out.write(part);
+    }
 
-long bytes() { return bytes; }
+    long bytes() {
+        return bytes;
+    }
 
-/** The CRC32C of the file so far. */
-long checksum() { return whole.getValue(); }
+    /** The CRC32C of the file so far. */
+    long checksum() {
+        return whole.getValue();
+    }
 
-/**
+    /**
      * Commits the file after its last record. If another run has resumed the same backup and committed this segment
      * first, that run's file is kept.
      */

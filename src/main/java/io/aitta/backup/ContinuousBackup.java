@@ -1,4 +1,5 @@
 package io.aitta.backup;
+
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Throwables;
@@ -97,9 +98,12 @@ public final class ContinuousBackup implements AutoCloseable {
         boolean run() throws IOException;
     }
 
-    @FunctionalInterface private interface Creation { Manifest run(BackupCreator creator, boolean isLocked) throws IOException; }
+    @FunctionalInterface
+    private interface Creation {
+        Manifest run(BackupCreator creator, boolean isLocked) throws IOException;
+    }
 
-/** Whether a full backup is of the same history as the log. */
+    /** Whether a full backup is of the same history as the log. */
     private enum History {
         UNCHECKED,
         SAME,
@@ -107,7 +111,7 @@ public final class ContinuousBackup implements AutoCloseable {
     }
 
     /** The newest full backup, and the table copies since. */
-private record Base(Manifest manifest, List<Manifest> copies, History history) {}
+    private record Base(Manifest manifest, List<Manifest> copies, History history) {}
 
     private final BackupRepository repository;
     private final BackupLog log;
@@ -337,41 +341,61 @@ private record Base(Manifest manifest, List<Manifest> copies, History history) {
         var full = fullBackups.newest(catalog);
         if (full.isEmpty()) {
             base = null;
-        return; }
-var copies = catalog.tableCopies().stream().filter(copy -> copy.number() > full.get().number()).toList();
-Base last = base;
-if (last == null || !last.manifest().directory().equals(full.get().directory()) || !last.copies().equals(copies)) {
-base = new Base(full.get(), copies, History.UNCHECKED); } }
+            return;
+        }
+        var copies = catalog.tableCopies().stream()
+                .filter(copy -> copy.number() > full.get().number())
+                .toList();
+        Base last = base;
+        if (last == null
+                || !last.manifest().directory().equals(full.get().directory())
+                || !last.copies().equals(copies)) {
+            base = new Base(full.get(), copies, History.UNCHECKED);
+        }
+    }
 
-private BaseBackups basesOf(Base last) { return BaseBackups.of(last.manifest(), last.copies(), shipper.log().progress().checkpoint()); }
+    private BaseBackups basesOf(Base last) {
+        return BaseBackups.of(
+                last.manifest(), last.copies(), shipper.log().progress().checkpoint());
+    }
 
-/** Returns whether a table was copied. */
-private boolean copySwitchedTable(Base last) throws IOException {
-TableSwitch switched = fullBackups.nextToCopy(basesOf(last)).orElse(null);
-if (switched == null) { return false; }
-listener.note(switched.describe() + ", so it is copied anew");
-boolean resumes = mayResume && fullBackups.canResumeCopy(switched, gaps(), listener::note);
-// A copy that seems to fail may be complete all the same.
-catalogMillis = OptionalLong.empty();
-Manifest made = create(Scope.of(switched.table()), (copier, isLocked) -> copier.createCopyFor(options.scope(), resumes, isLocked));
-if (!switched.precedes(made)) {
- throw new BackupException("the log has lost batch " + switched.attachedIn() + ", so it does not continue backup " + made.number()); }
-findBase(repository.catalog());
-listener.backedUp(made);
-record();
-return true; }
+    /** Returns whether a table was copied. */
+    private boolean copySwitchedTable(Base last) throws IOException {
+        TableSwitch switched = fullBackups.nextToCopy(basesOf(last)).orElse(null);
+        if (switched == null) {
+            return false;
+        }
+        listener.note(switched.describe() + ", so it is copied anew");
+        boolean resumes = mayResume && fullBackups.canResumeCopy(switched, gaps(), listener::note);
+        // A copy that seems to fail may be complete all the same.
+        catalogMillis = OptionalLong.empty();
+        Manifest made = create(
+                Scope.of(switched.table()),
+                (copier, isLocked) -> copier.createCopyFor(options.scope(), resumes, isLocked));
+        if (!switched.precedes(made)) {
+            throw new BackupException("the log has lost batch " + switched.attachedIn()
+                    + ", so it does not continue backup " + made.number());
+        }
+        findBase(repository.catalog());
+        listener.backedUp(made);
+        record();
+        return true;
+    }
 
-/** Once the log has caught up with the newest full backup, returns whether they are of different histories. */
+    /** Once the log has caught up with the newest full backup, returns whether they are of different histories. */
     private boolean checkHistoryOfBase(Header newest) throws IOException {
         Base last = base;
         // The batch that follows the backup's end may have been read before that end.
         if (last == null
                 || last.history() != History.UNCHECKED
                 || !newest.behind().isEmpty()
-                || basesOf(last).all().stream().anyMatch(backup -> newest.sequence() <= backup.log().orElseThrow().end().batch() + 1)) {
+                || basesOf(last).all().stream()
+                        .anyMatch(backup -> newest.sequence()
+                                <= backup.log().orElseThrow().end().batch() + 1)) {
             return false;
         }
-        boolean hasForked = fullBackups.hasForked(basesOf(last)); base = new Base(last.manifest(), last.copies(), hasForked ? History.FORKED : History.SAME);
+        boolean hasForked = fullBackups.hasForked(basesOf(last));
+        base = new Base(last.manifest(), last.copies(), hasForked ? History.FORKED : History.SAME);
         return hasForked;
     }
 
@@ -432,15 +456,17 @@ return true; }
 
     private Manifest backUp() throws IOException {
         boolean resumes = mayResume && fullBackups.canResume(gaps(), listener::note);
-        return create(options.scope(), (full, isLocked) -> full.create(resumes, isLocked, OptionalLong.empty())); }
+        return create(options.scope(), (full, isLocked) -> full.create(resumes, isLocked, OptionalLong.empty()));
+    }
 
-private Manifest create(Scope scope, Creation creation) throws IOException {
-creator = new BackupCreator(repository, source, scope, state -> {}, listener::note);
+    private Manifest create(Scope scope, Creation creation) throws IOException {
+        creator = new BackupCreator(repository, source, scope, state -> {}, listener::note);
         if (stopped.getCount() == 0) {
             creator.stop();
         }
         mayResume = true;
-        try (var lock = repository.storage().lock(BackupRepository.LOCK).orElse(null)) { return creation.run(creator, lock != null);
+        try (var lock = repository.storage().lock(BackupRepository.LOCK).orElse(null)) {
+            return creation.run(creator, lock != null);
         } catch (BackupException.Corrupt corrupt) {
             mayResume = false;
             throw corrupt;
@@ -487,9 +513,12 @@ creator = new BackupCreator(repository, source, scope, state -> {}, listener::no
         Base last = base;
         Header newest = shipper.log().progress().newest();
         long until = newest.completeUntil(options.scope());
-if (last != null) {
-// A switched table counts as behind until its copy is complete.
-until = basesOf(last).awaited().stream().mapToLong(TableSwitch::fromMillis).reduce(until, Math::min); }
+        if (last != null) {
+            // A switched table counts as behind until its copy is complete.
+            until = basesOf(last).awaited().stream()
+                    .mapToLong(TableSwitch::fromMillis)
+                    .reduce(until, Math::min);
+        }
         // The time is 0 if a table could not be read yet.
         if (options.scope().tablesOnly() || last == null || until == 0 && reachesEndOfLog(last)) {
             return;

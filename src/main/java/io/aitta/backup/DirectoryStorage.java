@@ -1,5 +1,4 @@
 package io.aitta.backup;
-import java.util.OptionalLong;
 
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
@@ -20,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * Stores backups in a local directory. Checking that a name is free and creating the file are two steps, so files must
@@ -133,7 +133,10 @@ record DirectoryStorage(Path root) implements BackupStorage {
     @Override
     public void close() {}
 
-/** Some network file systems report no sizes. */
-@Override public OptionalLong freeBytes() { var directory = root.toFile();
-return directory.getTotalSpace() == 0 ? OptionalLong.empty() : OptionalLong.of(directory.getUsableSpace()); }
+    /** Some network file systems report no sizes. */
+    @Override
+    public OptionalLong freeBytes() {
+        var directory = root.toFile();
+        return directory.getTotalSpace() == 0 ? OptionalLong.empty() : OptionalLong.of(directory.getUsableSpace());
+    }
 }

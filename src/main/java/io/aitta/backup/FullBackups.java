@@ -36,9 +36,15 @@ record FullBackups(BackupRepository repository, BackupSource source, Scope scope
      * must be checked once the log has caught up with the backup.
      */
     boolean hasForked(BaseBackups bases) throws IOException {
-for (Manifest backup : bases.all()) { if (hasForked(backup)) { return true; } } return false; }
+        for (Manifest backup : bases.all()) {
+            if (hasForked(backup)) {
+                return true;
+            }
+        }
+        return false;
+    }
 
-private boolean hasForked(Manifest backup) throws IOException {
+    private boolean hasForked(Manifest backup) throws IOException {
         for (Table table : source.topology().getTablesList()) {
             var files = backup.table(table.getName(), table.getCreatedEpoch())
                     .map(Manifest.TableBackup::files)
@@ -67,23 +73,37 @@ private boolean hasForked(Manifest backup) throws IOException {
      * @param gaps the gaps of the log
      */
     boolean canResume(List<Gap> gaps, Consumer<String> warnings) throws IOException {
-return resumable(scope, gaps, warnings).isPresent(); }
+        return resumable(scope, gaps, warnings).isPresent();
+    }
 
-/** Like {@link #canResume}, for the copy of a switched table. */
-boolean canResumeCopy(TableSwitch switched, List<Gap> gaps, Consumer<String> warnings) throws IOException {
-return resumable(Scope.of(switched.table()), gaps, warnings).filter(begun -> switched.isAttachedAt(begun.logStart())).isPresent(); }
+    /** Like {@link #canResume}, for the copy of a switched table. */
+    boolean canResumeCopy(TableSwitch switched, List<Gap> gaps, Consumer<String> warnings) throws IOException {
+        return resumable(Scope.of(switched.table()), gaps, warnings)
+                .filter(begun -> switched.isAttachedAt(begun.logStart()))
+                .isPresent();
+    }
 
-/** The first awaited switch whose generation the log follows, and the cluster still has. */
-Optional<TableSwitch> nextToCopy(BaseBackups bases) {
-return bases.awaited().stream().filter(switched -> switched.attachedIn() != 0)
- .filter(switched -> source.topology().getTablesList().stream().anyMatch(table -> table.getName().equals(switched.table()) && table.getCreatedEpoch() == switched.epoch())).findFirst(); }
+    /** The first awaited switch whose generation the log follows, and the cluster still has. */
+    Optional<TableSwitch> nextToCopy(BaseBackups bases) {
+        return bases.awaited().stream()
+                .filter(switched -> switched.attachedIn() != 0)
+                .filter(switched -> source.topology().getTablesList().stream()
+                        .anyMatch(table -> table.getName().equals(switched.table())
+                                && table.getCreatedEpoch() == switched.epoch()))
+                .findFirst();
+    }
 
-private Optional<Begun> resumable(Scope ofBackup, List<Gap> gaps, Consumer<String> warnings) throws IOException {
+    private Optional<Begun> resumable(Scope ofBackup, List<Gap> gaps, Consumer<String> warnings) throws IOException {
         Optional<Begun> interrupted;
         try {
             interrupted = repository.resumable(repository.catalog());
         } catch (BackupException.Corrupt corrupt) {
-            warnings.accept(corrupt.getMessage() + "; the interrupted backup is not resumed"); return Optional.empty(); } if (interrupted.isEmpty()) { return interrupted; }
+            warnings.accept(corrupt.getMessage() + "; the interrupted backup is not resumed");
+            return Optional.empty();
+        }
+        if (interrupted.isEmpty()) {
+            return interrupted;
+        }
         var topology = source.topology();
         return interrupted.filter(begun -> begun.scope().equals(ofBackup)
                 && begun.clusterId().equals(topology.getClusterId())
@@ -91,6 +111,7 @@ private Optional<Begun> resumable(Scope ofBackup, List<Gap> gaps, Consumer<Strin
                 && gaps.stream().allMatch(gap -> gap.precedes(begun.logStart(), begun.startedMillis()))
                 && begun.tables().stream().allMatch(wanted -> topology.getTablesList().stream()
                         .anyMatch(table ->
-                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch() || BackupCreator.succeeds(table, wanted.name(), wanted.epoch()))));
+                                table.getName().equals(wanted.name()) && table.getCreatedEpoch() == wanted.epoch()
+                                        || BackupCreator.succeeds(table, wanted.name(), wanted.epoch()))));
     }
 }

@@ -1,9 +1,9 @@
 package io.aitta.backup;
-import java.util.TreeSet;
 
 import io.aitta.backup.Manifest.Scope;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * An incremental backup. It has no data of its own: it gives a number to the batch of the {@link BackupLog} with which
@@ -15,14 +15,22 @@ import java.util.Set;
  * @param copies the numbers of the {@linkplain Manifest#isTableCopy table copies} that it needs. Release 0.4.0 has stored none
  */
 public record Increment(
-        int number, long startedMillis, Scope scope, int base, long batch, long batchId, long bytes, List<Table> tables, List<Integer> copies)
+        int number,
+        long startedMillis,
+        Scope scope,
+        int base,
+        long batch,
+        long batchId,
+        long bytes,
+        List<Table> tables,
+        List<Integer> copies)
         implements Backup {
     /** @param events the number of changes that the backup has shipped */
     public record Table(String name, int partitions, long events) {}
 
     public Increment {
         tables = List.copyOf(tables);
-copies = copies == null ? List.of() : List.copyOf(copies);
+        copies = copies == null ? List.of() : List.copyOf(copies);
     }
 
     @Override
@@ -37,6 +45,8 @@ copies = copies == null ? List.of() : List.copyOf(copies);
 
     @Override
     public Set<Integer> bases() {
-        var bases = new TreeSet<>(copies); bases.add(base); return bases;
+        var bases = new TreeSet<>(copies);
+        bases.add(base);
+        return bases;
     }
 }

@@ -93,10 +93,11 @@ public final class LogBatch {
      * @param steps the jumps of the clock, the oldest first. Release 0.2.0 has stored none
      * @param switches the tables that were loaded, the oldest first. Release 0.4.0 has stored none
      */
-    public record Checkpoint(String clusterId, Scope scope, List<Gap> gaps, List<ClockStep> steps, List<TableSwitch> switches) {
+    public record Checkpoint(
+            String clusterId, Scope scope, List<Gap> gaps, List<ClockStep> steps, List<TableSwitch> switches) {
         public Checkpoint {
             steps = steps == null ? List.of() : steps;
-switches = switches == null ? List.of() : switches;
+            switches = switches == null ? List.of() : switches;
         }
     }
 

@@ -48,7 +48,9 @@ public final class LogSearch {
         FLUSH,
         DELETE_RANGE,
         MANY_DELETES,
-        DROP_TABLE, REPLACE_TABLE, SET,
+        DROP_TABLE,
+        REPLACE_TABLE,
+        SET,
         DELETE,
         EXPIRED,
         EXPIRY_CHANGED,
@@ -200,8 +202,13 @@ public final class LogSearch {
             boolean isDropped =
                     epochs.getOrDefault(table.name(), -1L) != table.definition().epoch();
             if (isDropped && query.scope().includes(table.name()) && isInPeriod(millis)) {
-                boolean isReplaced = header.checkpoint().stream().flatMap(checkpoint -> checkpoint.switches().stream()).anyMatch(switched -> switched.batch() == header.sequence() && switched.table().equals(table.name()));
-count(accidents, withoutRange(millis, table.name(), isReplaced ? Kind.REPLACE_TABLE : Kind.DROP_TABLE, 0));
+                boolean isReplaced = header.checkpoint().stream()
+                        .flatMap(checkpoint -> checkpoint.switches().stream())
+                        .anyMatch(switched -> switched.batch() == header.sequence()
+                                && switched.table().equals(table.name()));
+                count(
+                        accidents,
+                        withoutRange(millis, table.name(), isReplaced ? Kind.REPLACE_TABLE : Kind.DROP_TABLE, 0));
             }
         }
         tables = next;

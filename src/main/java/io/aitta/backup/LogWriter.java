@@ -140,9 +140,11 @@ final class LogWriter {
         return chain.ofGroup().flatMap(Header::checkpoint);
     }
 
-    List<TableSwitch> switches() { return checkpoint().map(Checkpoint::switches).orElse(List.of()); }
+    List<TableSwitch> switches() {
+        return checkpoint().map(Checkpoint::switches).orElse(List.of());
+    }
 
-long loggedEpoch() {
+    long loggedEpoch() {
         return chain.newest().map(Header::topologyEpoch).orElse(0L);
     }
 
@@ -236,18 +238,21 @@ long loggedEpoch() {
         chain.breakBefore(batch).ifPresent(why -> {
             throw Invariant.broken("batch %d would be stored after %s", nextSequence, why);
         });
-        boolean skipsChanges =
-                isBroken() || header.tables().orElse(List.of()).stream().anyMatch(table -> isAttachedAgain(table) && !endsSwitch(header, table));
+        boolean skipsChanges = isBroken()
+                || header.tables().orElse(List.of()).stream()
+                        .anyMatch(table -> isAttachedAgain(table) && !endsSwitch(header, table));
         boolean hasGap = header.checkpoint().map(Checkpoint::gaps).orElse(List.of()).stream()
                 .anyMatch(gap -> gap.nextBatch() == nextSequence);
         Invariant.check(hasGap || !skipsChanges, "batch %d skips changes, but records no gap", nextSequence);
     }
 
     private static boolean endsSwitch(Header header, LoggedTable table) {
- return header.checkpoint().map(Checkpoint::switches).orElse(List.of()).stream().anyMatch(switched -> switched.table().equals(table.name()) && switched.attachedIn() == header.sequence());
-}
+        return header.checkpoint().map(Checkpoint::switches).orElse(List.of()).stream()
+                .anyMatch(switched ->
+                        switched.table().equals(table.name()) && switched.attachedIn() == header.sequence());
+    }
 
-private boolean isAttachedAgain(LoggedTable table) {
+    private boolean isAttachedAgain(LoggedTable table) {
         var known = chain.tables().get(table.name());
         return known != null
                 && known.definition().epoch() == table.definition().epoch()

@@ -1,6 +1,6 @@
 package io.aitta.backup;
-import com.fasterxml.jackson.annotation.JsonIgnore;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import io.aitta.backup.BackupLog.Mark;
 import io.aitta.common.SlotMap;
@@ -39,7 +39,8 @@ public record Manifest(
         long completedMillis,
         Scope scope,
         List<TableBackup> tables,
-        Optional<LogSpan> log, Optional<Scope> copyFor)
+        Optional<LogSpan> log,
+        Optional<Scope> copyFor)
         implements Backup {
     /**
      * The place of a backup among the batches of the log. Unlike the backup's times, it cannot be wrong.
@@ -80,12 +81,14 @@ public record Manifest(
         tables = List.copyOf(tables);
     }
 
-/**
- * Whether the writer of the log has made this backup of one table after a {@link TableSwitch}. It supplements the
- * full backup before it, and is deleted with that backup. Release 0.4.0 takes it for an ordinary backup of that table.
- */
-@JsonIgnore
-public boolean isTableCopy() { return copyFor.isPresent(); }
+    /**
+     * Whether the writer of the log has made this backup of one table after a {@link TableSwitch}. It supplements the
+     * full backup before it, and is deleted with that backup. Release 0.4.0 takes it for an ordinary backup of that table.
+     */
+    @JsonIgnore
+    public boolean isTableCopy() {
+        return copyFor.isPresent();
+    }
 
     @Override
     public long bytes() {
@@ -288,8 +291,11 @@ public boolean isTableCopy() { return copyFor.isPresent(); }
     /** Returns the name of a segment in the repository. */
     static String fileName(String directory, String table, long epoch, int partition, int segment) {
         String suffix = segment == 0 ? "" : "-" + segment;
-        return String.format(Locale.ROOT, "%s/%05d%s.records", directoryOf(directory, table, epoch), partition, suffix); }
+        return String.format(Locale.ROOT, "%s/%05d%s.records", directoryOf(directory, table, epoch), partition, suffix);
+    }
 
-/** Returns the name of the directory that has all segments of a table. */
-static String directoryOf(String directory, String table, long epoch) { return directory + "/" + table + "." + epoch; }
+    /** Returns the name of the directory that has all segments of a table. */
+    static String directoryOf(String directory, String table, long epoch) {
+        return directory + "/" + table + "." + epoch;
+    }
 }

@@ -25,11 +25,11 @@ final class NextBatch {
     /** The maximum number of gaps in a checkpoint. Beyond it, the two oldest gaps are combined into one. */
     private static final int MAX_GAPS = 100;
 
-/**
- * The maximum number of switches in a checkpoint whose generations no longer exist. Older ones are forgotten, and a
- * restore of such a generation then fails unless a full backup has it.
- */
-private static final int MAX_ENDED_SWITCHES = 10_000;
+    /**
+     * The maximum number of switches in a checkpoint whose generations no longer exist. Older ones are forgotten, and a
+     * restore of such a generation then fails unless a full backup has it.
+     */
+    private static final int MAX_ENDED_SWITCHES = 10_000;
 
     private final LogWriter log;
     private final LogChain chain;
@@ -99,7 +99,9 @@ private static final int MAX_ENDED_SWITCHES = 10_000;
     LogBatch build(ShippingRound.Result round, List<Gap> gaps, @Nullable ClusterData offered, long monotonicMillis)
             throws IOException {
         var group = chain.ofGroup()
-                .filter(first -> gaps.isEmpty() && step.isEmpty() && round.switches().equals(log.switches())
+                .filter(first -> gaps.isEmpty()
+                        && step.isEmpty()
+                        && round.switches().equals(log.switches())
                         // Each process begins a group, because the steady clock stands still between scheduled
                         // runs.
                         && log.timeOfNewest().isPresent()
@@ -143,9 +145,9 @@ private static final int MAX_ENDED_SWITCHES = 10_000;
             gaps.set(0, new Gap(first.lastBatch(), first.fromMillis(), last.nextBatch(), last.toMillis(), List.of()));
         }
         var ended = switches.stream().filter(switched -> !switched.isCurrent()).toList();
-var kept = new ArrayList<>(switches);
-kept.removeAll(ended.subList(0, Math.max(0, ended.size() - MAX_ENDED_SWITCHES)));
-return new Checkpoint(topology.getClusterId(), scope, gaps, steps(), kept);
+        var kept = new ArrayList<>(switches);
+        kept.removeAll(ended.subList(0, Math.max(0, ended.size() - MAX_ENDED_SWITCHES)));
+        return new Checkpoint(topology.getClusterId(), scope, gaps, steps(), kept);
     }
 
     private List<ClockStep> steps() {

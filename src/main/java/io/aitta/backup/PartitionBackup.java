@@ -110,7 +110,8 @@ final class PartitionBackup {
      */
     void awaitTopology(long sinceNanos) {
         if (System.nanoTime() - sinceNanos > timeout.retry().toNanos()) {
-            throw new BackupException("a partition was split or a table was replaced, but the topology does not show it; --resume tries again");
+            throw new BackupException(
+                    "a partition was split or a table was replaced, but the topology does not show it; --resume tries again");
         }
         pause(timeout.firstPause().toMillis());
     }
@@ -262,7 +263,7 @@ final class PartitionBackup {
          */
         private List<Segment> addSegment(int number) throws IOException {
             Summary summary = storedSegment(number);
-var discarded = state.add(summary);
+            var discarded = state.add(summary);
             if (!state.isComplete()) {
                 // Store the summary, so that a resumed run need not read the segment again.
                 ChecksummedJson.create(storage, name(number) + SUMMARY, summary);
@@ -275,14 +276,20 @@ var discarded = state.add(summary);
         }
 
         private Summary storedSegment(int number) throws IOException {
-if (!storage.exists(name(number))) {
-var request = nextRequest();
-Summary written = retrying(() -> write(request, number));
-if (ChunkReader.isUnchanged(storage, name(number), written.segment(), bytes -> {})) { return written; } }
-// The file is corrupt, or another run has written it.
-try (var reader = new ChunkReader(storage, name(number))) { return reader.summary(number); } }
+            if (!storage.exists(name(number))) {
+                var request = nextRequest();
+                Summary written = retrying(() -> write(request, number));
+                if (ChunkReader.isUnchanged(storage, name(number), written.segment(), bytes -> {})) {
+                    return written;
+                }
+            }
+            // The file is corrupt, or another run has written it.
+            try (var reader = new ChunkReader(storage, name(number))) {
+                return reader.summary(number);
+            }
+        }
 
-private ReadPartitionRequest nextRequest() {
+        private ReadPartitionRequest nextRequest() {
             return restarts >= MAX_RESTARTS && !state.isExtending()
                     ? state.wholePartition()
                     : state.nextRequest(segmentBytes);
@@ -304,8 +311,11 @@ private ReadPartitionRequest nextRequest() {
             for (int tries = 1; ; tries++) {
                 try {
                     return attempt.run();
-                } catch (AittaException failure) { checkStopped();
-if (failure instanceof Rejected && wasSwitched()) { throw new BackupException.TableReplaced(table.getName()); }
+                } catch (AittaException failure) {
+                    checkStopped();
+                    if (failure instanceof Rejected && wasSwitched()) {
+                        throw new BackupException.TableReplaced(table.getName());
+                    }
                     boolean late = System.nanoTime() - lastRecordNanos
                             >= timeout.retry().toNanos();
                     if (!isRetryable(failure) || late || tries >= MAX_TRIES) {
@@ -318,12 +328,16 @@ if (failure instanceof Rejected && wasSwitched()) { throw new BackupException.Ta
         }
 
         /** The next generation may lack this partition, and then no response shows the new epoch. */
-private boolean wasSwitched() {
- try { return source.topology().getTablesList().stream().anyMatch(now -> BackupCreator.succeeds(now, table.getName(), table.getCreatedEpoch())); }
- catch (AittaException unknown) { return false; }
-}
+        private boolean wasSwitched() {
+            try {
+                return source.topology().getTablesList().stream()
+                        .anyMatch(now -> BackupCreator.succeeds(now, table.getName(), table.getCreatedEpoch()));
+            } catch (AittaException unknown) {
+                return false;
+            }
+        }
 
-private BackupRecord receive(BackupSource.Reading reading) {
+        private BackupRecord receive(BackupSource.Reading reading) {
             BackupRecord record = reading.next(timeout.silence());
             lastRecordNanos = System.nanoTime();
             retries = 0;
@@ -332,21 +346,34 @@ private BackupRecord receive(BackupSource.Reading reading) {
         }
 
         private Summary write(ReadPartitionRequest request, int number) throws IOException {
-try (var reading = source.read(table, request); var writer = new ChunkWriter(storage, name(number))) {
-BackupRecord record = receive(reading);
-BackupBegin begin = checked(null, record, request);
-var totals = new SegmentTotals(begin);
-while (true) {
-meter.read(begin, record, totals.add(record.getEvents().getEventsList()), writer.write(reading.encode(record)));
-if (record.hasEnd()) { break; }
-record = receive(reading);
-checked(begin, record, request); }
-if (record.getEnd().getEvents() != totals.events()) {
-throw new BackupException("the node's response to reading " + describe() + " holds " + totals.events() + " events instead of " + record.getEnd().getEvents()); }
-writer.finish();
-return totals.summary(number, writer.bytes(), writer.checksum(), record.getEnd()); } }
+            try (var reading = source.read(table, request);
+                    var writer = new ChunkWriter(storage, name(number))) {
+                BackupRecord record = receive(reading);
+                BackupBegin begin = checked(null, record, request);
+                var totals = new SegmentTotals(begin);
+                while (true) {
+                    meter.read(
+                            begin,
+                            record,
+                            totals.add(record.getEvents().getEventsList()),
+                            writer.write(reading.encode(record)));
+                    if (record.hasEnd()) {
+                        break;
+                    }
+                    record = receive(reading);
+                    checked(begin, record, request);
+                }
+                if (record.getEnd().getEvents() != totals.events()) {
+                    throw new BackupException(
+                            "the node's response to reading " + describe() + " holds " + totals.events()
+                                    + " events instead of " + record.getEnd().getEvents());
+                }
+                writer.finish();
+                return totals.summary(number, writer.bytes(), writer.checksum(), record.getEnd());
+            }
+        }
 
-/** Checks that a record follows the protocol, so that a wrong response is never written to a file. */
+        /** Checks that a record follows the protocol, so that a wrong response is never written to a file. */
         private BackupBegin checked(@Nullable BackupBegin begin, BackupRecord record, ReadPartitionRequest request) {
             boolean expected = begin == null
                     ? record.hasBegin() && matches(record.getBegin(), request)
@@ -358,7 +385,7 @@ return totals.summary(number, writer.bytes(), writer.checksum(), record.getEnd()
             }
             if (begin == null && record.getBegin().getTableEpoch() != table.getCreatedEpoch()) {
                 throw new BackupException.TableReplaced(table.getName());
-}
+            }
             return begin == null ? record.getBegin() : begin;
         }
 

@@ -1,9 +1,6 @@
 package io.aitta.backup;
-import java.util.Collection;
-import java.util.Comparator;
-import java.util.HashMap;
-import com.google.common.collect.Maps;
 
+import com.google.common.collect.Maps;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.BackupRepository.Catalog;
 import io.aitta.backup.LogBatch.Gap;
@@ -11,6 +8,9 @@ import io.aitta.backup.Manifest.Scope;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,9 +30,13 @@ import java.util.TreeMap;
  * @param awaitedCopies the tables whose newest state cannot be restored before they are copied: see {@link TableSwitch}
  */
 public record RestorableRanges(
-        List<Range> ranges, long lastBatchMillis, Map<String, Long> behind, boolean awaitsFullBackup, List<String> awaitedCopies) {
+        List<Range> ranges,
+        long lastBatchMillis,
+        Map<String, Long> behind,
+        boolean awaitsFullBackup,
+        List<String> awaitedCopies) {
 
-private static final Comparator<Range> BY_START = Comparator.comparingLong(Range::fromMillis);
+    private static final Comparator<Range> BY_START = Comparator.comparingLong(Range::fromMillis);
     /**
      * A range in which every point in time can be restored. Both ends are included.
      *
@@ -69,37 +73,61 @@ private static final Comparator<Range> BY_START = Comparator.comparingLong(Range
                 .toList();
         var ranges = new ArrayList<Range>();
         var copies = catalog.tableCopies();
-for (ClockPeriod period : ClockPeriod.of(head)) {
-var holes = new HashMap<TableSwitch, Range>();
-head.checkpoint().switches().stream().filter(switched -> wanted.includes(switched.table())).forEach(switched -> holeOf(switched, period, copies).ifPresent(hole -> holes.put(switched, hole)));
-backups.stream().filter(backup -> head.startOf(backup) >= head.listing().first())
- .flatMap(backup -> rangeOf(backup, period, gaps, wanted).stream().flatMap(range -> without(range, Maps.filterKeys(holes, switched -> !switched.precedes(backup)).values()).stream()))
- .sorted(BY_START).forEach(range -> add(ranges, range));
-}
-boolean awaitsFullBackup =
+        for (ClockPeriod period : ClockPeriod.of(head)) {
+            var holes = new HashMap<TableSwitch, Range>();
+            head.checkpoint().switches().stream()
+                    .filter(switched -> wanted.includes(switched.table()))
+                    .forEach(switched -> holeOf(switched, period, copies).ifPresent(hole -> holes.put(switched, hole)));
+            backups.stream()
+                    .filter(backup -> head.startOf(backup) >= head.listing().first())
+                    .flatMap(
+                            backup -> rangeOf(backup, period, gaps, wanted).stream()
+                                    .flatMap(range -> without(
+                                            range,
+                                            Maps.filterKeys(holes, switched -> !switched.precedes(backup))
+                                                    .values())
+                                            .stream()))
+                    .sorted(BY_START)
+                    .forEach(range -> add(ranges, range));
+        }
+        boolean awaitsFullBackup =
                 backups.stream().noneMatch(backup -> gaps.stream().allMatch(gap -> gap.precedes(backup)));
         var behind = new TreeMap<>(head.newest().behind());
         behind.keySet().removeIf(table -> !wanted.includes(table));
-        List<String> awaitedCopies = awaitsFullBackup ? List.of() : BaseBackups.of(backups.get(backups.size() - 1), copies, head.checkpoint()).awaited().stream().map(TableSwitch::table).filter(wanted::includes).toList();
-return new RestorableRanges(List.copyOf(ranges), head.newest().readMillis(), behind, awaitsFullBackup, awaitedCopies); }
+        List<String> awaitedCopies = awaitsFullBackup
+                ? List.of()
+                : BaseBackups.of(backups.get(backups.size() - 1), copies, head.checkpoint()).awaited().stream()
+                        .map(TableSwitch::table)
+                        .filter(wanted::includes)
+                        .toList();
+        return new RestorableRanges(
+                List.copyOf(ranges), head.newest().readMillis(), behind, awaitsFullBackup, awaitedCopies);
+    }
 
-/** The times of a period at which a table may have been switched already, but had no copy yet. */
-public static Optional<Range> holeOf(TableSwitch switched, ClockPeriod period, List<Manifest> copies) {
-long lastBatch = switched.batch() - 1;
-if (lastBatch > period.lastBatch() || !switched.isCurrent() && switched.endBatch() <= period.firstBatch()) { return Optional.empty(); }
-long from = period.hasBatch(lastBatch) ? switched.fromMillis() + 1 : period.fromMillis();
-long next = Math.min(switched.copyAmong(copies).map(period::firstMillisAfter).orElse(Long.MAX_VALUE), period.hasBatch(switched.endBatch()) ? switched.endMillis() : Long.MAX_VALUE);
-return from < next ? Optional.of(new Range(from, next - 1, period.firstBatch())) : Optional.empty(); }
+    /** The times of a period at which a table may have been switched already, but had no copy yet. */
+    public static Optional<Range> holeOf(TableSwitch switched, ClockPeriod period, List<Manifest> copies) {
+        long lastBatch = switched.batch() - 1;
+        if (lastBatch > period.lastBatch() || !switched.isCurrent() && switched.endBatch() <= period.firstBatch()) {
+            return Optional.empty();
+        }
+        long from = period.hasBatch(lastBatch) ? switched.fromMillis() + 1 : period.fromMillis();
+        long next = Math.min(
+                switched.copyAmong(copies).map(period::firstMillisAfter).orElse(Long.MAX_VALUE),
+                period.hasBatch(switched.endBatch()) ? switched.endMillis() : Long.MAX_VALUE);
+        return from < next ? Optional.of(new Range(from, next - 1, period.firstBatch())) : Optional.empty();
+    }
 
-private static List<Range> without(Range range, Collection<Range> holes) {
-var parts = new ArrayList<Range>();
-long from = range.fromMillis();
-for (Range hole : holes.stream().sorted(BY_START).toList()) {
-parts.add(new Range(from, Math.min(range.toMillis(), hole.fromMillis() - 1), range.batch()));
-from = Math.max(from, hole.toMillis() + 1); }
-parts.add(new Range(from, range.toMillis(), range.batch()));
-parts.removeIf(part -> part.fromMillis() > part.toMillis());
-return parts; }
+    private static List<Range> without(Range range, Collection<Range> holes) {
+        var parts = new ArrayList<Range>();
+        long from = range.fromMillis();
+        for (Range hole : holes.stream().sorted(BY_START).toList()) {
+            parts.add(new Range(from, Math.min(range.toMillis(), hole.fromMillis() - 1), range.batch()));
+            from = Math.max(from, hole.toMillis() + 1);
+        }
+        parts.add(new Range(from, range.toMillis(), range.batch()));
+        parts.removeIf(part -> part.fromMillis() > part.toMillis());
+        return parts;
+    }
 
     /** The backups from which a restore can continue with the log, the oldest first. */
     public static List<Manifest> basesOf(Head head, Catalog catalog) {

@@ -45,10 +45,16 @@ public final class Retention {
         var expired = oldestKept
                 .map(oldest -> expired(catalog, newest.scope(), oldest))
                 .orElseGet(TreeSet::new);
-        var oldestFull = catalog.fullBackups(newest.scope()).stream() .filter(backup -> !expired.contains(backup.number())) .findFirst();
-if (oldestKept.isPresent() && oldestFull.isPresent()) {
-catalog.tableCopies().stream().filter(copy -> copy.copyFor().equals(Optional.of(newest.scope())) && copy.number() < oldestFull.get().number()).forEach(copy -> expired.add(copy.number())); }
-// Delete the newest first, so that no backup outlasts the backup on which it is based.
+        var oldestFull = catalog.fullBackups(newest.scope()).stream()
+                .filter(backup -> !expired.contains(backup.number()))
+                .findFirst();
+        if (oldestKept.isPresent() && oldestFull.isPresent()) {
+            catalog.tableCopies().stream()
+                    .filter(copy -> copy.copyFor().equals(Optional.of(newest.scope()))
+                            && copy.number() < oldestFull.get().number())
+                    .forEach(copy -> expired.add(copy.number()));
+        }
+        // Delete the newest first, so that no backup outlasts the backup on which it is based.
         for (int number : expired.descendingSet()) {
             repository.deleteManifest(number);
         }
@@ -59,7 +65,7 @@ catalog.tableCopies().stream().filter(copy -> copy.copyFor().equals(Optional.of(
                 repository.storage().deleteDirectory(directory);
             }
         }
-        
+
         if (oldestKept.isPresent() && oldestFull.isPresent()) {
             deleteLogBefore(repository.log(), oldestFull.get());
         }
@@ -74,7 +80,8 @@ catalog.tableCopies().stream().filter(copy -> copy.copyFor().equals(Optional.of(
     }
 
     private static List<Integer> numbersOf(Catalog catalog, Manifest.Scope scope) {
-        return catalog.withoutTableCopies().backups().stream().filter(backup -> backup.scope().equals(scope))
+        return catalog.withoutTableCopies().backups().stream()
+                .filter(backup -> backup.scope().equals(scope))
                 .map(Backup::number)
                 .toList();
     }

@@ -5,8 +5,6 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
-import io.aitta.transfer.ItemHash;
-import java.util.List;
 
 /**
  * The digest of a partition's stored rows: keys, types, values, expiry times, and all rows of collections, including
@@ -20,10 +18,12 @@ public final class RowDigest {
     private RowDigest() {}
 
     /** The share of one event of a full backup in the digest. */
-    public static long of(Event event) { return of(new RowHasher(), event); }
+    public static long of(Event event) {
+        return of(new RowHasher(), event);
+    }
 
-/** Like {@link #of(Event)}, with a hasher that the caller reuses. */
-static long of(RowHasher hasher, Event event) {
+    /** Like {@link #of(Event)}, with a hasher that the caller reuses. */
+    static long of(RowHasher hasher, Event event) {
         var key = event.getKey();
         long sum = 0;
         if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
@@ -44,11 +44,12 @@ static long of(RowHasher hasher, Event event) {
     }
 
     private static long ofKey(RowHasher hasher, Event event, ValueType type, ByteString metadata) {
-        return hasher.start(2).putItem(event.getKey()).putItem(metadata)
+        return hasher.start(2)
+                .putItem(event.getKey())
+                .putItem(metadata)
                 .putInt(type.getNumber())
                 .putLong(event.getExpiresAtMillis())
-                .hash()
-                ;
+                .hash();
     }
 
     /** The zero bytes at the end of a chunk do not count, because the store may leave them out. */
@@ -62,8 +63,10 @@ static long of(RowHasher hasher, Event event) {
         if (mayBeChunk && length == 0) {
             return 0;
         }
-        return hasher.start(3).putItem(key).putItem(name).putItem(value.substring(0, length))
-                .hash()
-                ;
+        return hasher.start(3)
+                .putItem(key)
+                .putItem(name)
+                .putItem(value.substring(0, length))
+                .hash();
     }
 }

@@ -48,9 +48,9 @@ public final class ScheduledBackup {
     }
 
     /** What this run has added to the log. */
-private record Shipped(long bytes, List<Increment.Table> tables) {}
+    private record Shipped(long bytes, List<Increment.Table> tables) {}
 
-/** The pause after a round without progress, as a multiple of the first pause of a full backup. */
+    /** The pause after a round without progress, as a multiple of the first pause of a full backup. */
     private static final int PAUSE_FACTOR = 5;
 
     private final BackupRepository repository;
@@ -62,10 +62,10 @@ private record Shipped(long bytes, List<Increment.Table> tables) {}
     private final PartitionBackup.Timeout timeout;
     private final Tuning tuning;
     private final long segmentBytes;
-private volatile boolean isStopped;
+    private volatile boolean isStopped;
 
-/** Makes the next full backup or table copy, or the one in progress. A creator can be used only once. */
-private volatile BackupCreator creator;
+    /** Makes the next full backup or table copy, or the one in progress. A creator can be used only once. */
+    private volatile BackupCreator creator;
 
     /**
      * @param listener receives the progress, from any thread but never concurrently
@@ -103,17 +103,22 @@ private volatile BackupCreator creator;
         this.progress = progress;
         this.timeout = timeout;
         this.tuning = tuning;
-this.segmentBytes = segmentBytes;
+        this.segmentBytes = segmentBytes;
         this.creator = new BackupCreator(repository, source, options.scope(), progress, timeout, segmentBytes);
     }
 
     /** Asks the backup to stop. {@link #run} then throws, and the backup can be resumed. */
     public void stop() {
-        isStopped = true; creator.stop(); }
+        isStopped = true;
+        creator.stop();
+    }
 
-private void renewCreator(Scope scope) {
-creator = new BackupCreator(repository, source, scope, progress, timeout, segmentBytes);
-if (isStopped) { creator.stop(); } }
+    private void renewCreator(Scope scope) {
+        creator = new BackupCreator(repository, source, scope, progress, timeout, segmentBytes);
+        if (isStopped) {
+            creator.stop();
+        }
+    }
 
     /**
      * Creates the backup.
@@ -157,54 +162,82 @@ if (isStopped) { creator.stop(); } }
             return withoutLog("another process writes the log", isLocked);
         }
         var checkpoint = shipper.log().progress().checkpoint();
-var base = usableBase(catalog, checkpoint, shipper.log().firstBatch());
-boolean resumes = options.resume() && fullBackups.canResume(checkpoint.gaps(), progress::warn);
-if (base.isPresent() && !resumes) {
-catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
-return increment(shipper, base.get(), catalog.newest() + 1, started, isLocked); }
-// The restore of a full backup needs the new batches too.
-readBack(shipper);
-// The nodes retain their binlogs from the backup's start, and the next run needs them from the log's end.
-Manifest full = creator.create(resumes, isLocked, OptionalLong.of(shipper.log().progress().newest().readMillis()));
-renewCreator(options.scope());
-// A resumed backup may have begun before a switch.
-var bases = BaseBackups.of(full, List.of(), checkpoint);
-return bases.awaited().isEmpty() ? full : increment(shipper, bases, full.number() + 1, started, isLocked); }
+        var base = usableBase(catalog, checkpoint, shipper.log().firstBatch());
+        boolean resumes = options.resume() && fullBackups.canResume(checkpoint.gaps(), progress::warn);
+        if (base.isPresent() && !resumes) {
+            catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
+            return increment(shipper, base.get(), catalog.newest() + 1, started, isLocked);
+        }
+        // The restore of a full backup needs the new batches too.
+        readBack(shipper);
+        // The nodes retain their binlogs from the backup's start, and the next run needs them from the log's end.
+        Manifest full = creator.create(
+                resumes,
+                isLocked,
+                OptionalLong.of(shipper.log().progress().newest().readMillis()));
+        renewCreator(options.scope());
+        // A resumed backup may have begun before a switch.
+        var bases = BaseBackups.of(full, List.of(), checkpoint);
+        return bases.awaited().isEmpty() ? full : increment(shipper, bases, full.number() + 1, started, isLocked);
+    }
 
-/** Copies the tables that were switched, and completes an incremental backup. They are numbered from {@code firstNumber}. */
-private Increment increment(ChangeShipper shipper, BaseBackups found, int firstNumber, long started, boolean isLocked) throws IOException {
-var copies = new ArrayList<>(found.copies());
-var bases = found;
-int number = firstNumber;
-for (int attempts = 0; !bases.awaited().isEmpty(); attempts++) {
- if (attempts == found.awaited().size() + BackupRun.MAX_SWITCHES) { throw new BackupException.TableReplaced(bases.awaited().get(0).table()); }
- var next = fullBackups.nextToCopy(bases);
- if (next.isPresent()) {
-  repository.checkNotOvertaken(number++);
-  copies.add(copy(next.get(), shipper.log().progress().checkpoint().gaps(), isLocked));
- } else { shipAgain(shipper, found.full()); }
- bases = BaseBackups.of(found.full(), copies, shipper.log().progress().checkpoint());
-}
-var shipped = readBack(shipper);
-var increment = new Increment(number, started, options.scope(), bases.full().number(), shipper.log().progress().newest().sequence(), shipper.log().newestId(), shipped.bytes(), shipped.tables(), bases.copies().stream().map(Manifest::number).toList());
-repository.complete(increment);
-return increment; }
+    /** Copies the tables that were switched, and completes an incremental backup. They are numbered from {@code firstNumber}. */
+    private Increment increment(
+            ChangeShipper shipper, BaseBackups found, int firstNumber, long started, boolean isLocked)
+            throws IOException {
+        var copies = new ArrayList<>(found.copies());
+        var bases = found;
+        int number = firstNumber;
+        for (int attempts = 0; !bases.awaited().isEmpty(); attempts++) {
+            if (attempts == found.awaited().size() + BackupRun.MAX_SWITCHES) {
+                throw new BackupException.TableReplaced(bases.awaited().get(0).table());
+            }
+            var next = fullBackups.nextToCopy(bases);
+            if (next.isPresent()) {
+                repository.checkNotOvertaken(number++);
+                copies.add(
+                        copy(next.get(), shipper.log().progress().checkpoint().gaps(), isLocked));
+            } else {
+                shipAgain(shipper, found.full());
+            }
+            bases = BaseBackups.of(
+                    found.full(), copies, shipper.log().progress().checkpoint());
+        }
+        var shipped = readBack(shipper);
+        var increment = new Increment(
+                number,
+                started,
+                options.scope(),
+                bases.full().number(),
+                shipper.log().progress().newest().sequence(),
+                shipper.log().newestId(),
+                shipped.bytes(),
+                shipped.tables(),
+                bases.copies().stream().map(Manifest::number).toList());
+        repository.complete(increment);
+        return increment;
+    }
 
-private Manifest copy(TableSwitch switched, List<Gap> gaps, boolean isLocked) throws IOException {
-progress.warn(switched.describe() + ", so it is copied anew");
-boolean resumes = options.resume() && fullBackups.canResumeCopy(switched, gaps, progress::warn);
-renewCreator(Scope.of(switched.table()));
-Manifest copy = creator.createCopyFor(options.scope(), resumes, isLocked);
-renewCreator(options.scope());
-return copy; }
+    private Manifest copy(TableSwitch switched, List<Gap> gaps, boolean isLocked) throws IOException {
+        progress.warn(switched.describe() + ", so it is copied anew");
+        boolean resumes = options.resume() && fullBackups.canResumeCopy(switched, gaps, progress::warn);
+        renewCreator(Scope.of(switched.table()));
+        Manifest copy = creator.createCopyFor(options.scope(), resumes, isLocked);
+        renewCreator(options.scope());
+        return copy;
+    }
 
-/** Lets the log learn that a switched table was dropped or switched again before it was copied. */
-private void shipAgain(ChangeShipper shipper, Manifest full) throws IOException {
-pause();
-if (!catchUp(shipper) || !shipper.log().progress().checkpoint().gaps().stream().allMatch(gap -> gap.precedes(full))) {
-throw new BackupException("the log in '" + repository.location() + "' has got a gap or another writer while a table was copied; start the backup again"); } }
+    /** Lets the log learn that a switched table was dropped or switched again before it was copied. */
+    private void shipAgain(ChangeShipper shipper, Manifest full) throws IOException {
+        pause();
+        if (!catchUp(shipper)
+                || !shipper.log().progress().checkpoint().gaps().stream().allMatch(gap -> gap.precedes(full))) {
+            throw new BackupException("the log in '" + repository.location()
+                    + "' has got a gap or another writer while a table was copied; start the backup again");
+        }
+    }
 
-private Manifest withoutLog(String reason, boolean isLocked) throws IOException {
+    private Manifest withoutLog(String reason, boolean isLocked) throws IOException {
         if (!options.full()) {
             progress.warn("this backup is a full one, because " + reason + " in '" + repository.location()
                     + "'. Incremental backups need a location of their own");
@@ -281,7 +314,8 @@ private Manifest withoutLog(String reason, boolean isLocked) throws IOException 
     }
 
     /** The backups that the log continues; empty if a new full backup is needed or wanted. */
-private Optional<BaseBackups> usableBase(Catalog catalog, LogBatch.Checkpoint checkpoint, long firstBatch) throws IOException {
+    private Optional<BaseBackups> usableBase(Catalog catalog, LogBatch.Checkpoint checkpoint, long firstBatch)
+            throws IOException {
         Manifest base = fullBackups.newest(catalog).orElse(null);
         if (base == null || options.full()) {
             return Optional.empty();
@@ -293,13 +327,17 @@ private Optional<BaseBackups> usableBase(Catalog catalog, LogBatch.Checkpoint ch
             return Optional.empty();
         }
         var bases = BaseBackups.of(base, catalog.tableCopies(), checkpoint);
-try { if (base.log().isEmpty() || !checkpoint.gaps().stream().allMatch(gap -> gap.precedes(base))
+        try {
+            if (base.log().isEmpty()
+                    || !checkpoint.gaps().stream().allMatch(gap -> gap.precedes(base))
                     || retrying(() -> fullBackups.hasForked(bases))) {
                 progress.warn("this backup is a full one, because the log lacks changes since backup " + base.number());
                 return Optional.empty();
             }
             if (options.verifiesBase()) {
-                verify(bases, firstBatch); } return Optional.of(bases);
+                verify(bases, firstBatch);
+            }
+            return Optional.of(bases);
         } catch (Corrupt corrupt) {
             progress.warn(corrupt.getMessage() + "; this backup is a full one");
             return Optional.empty();
@@ -307,13 +345,19 @@ try { if (base.log().isEmpty() || !checkpoint.gaps().stream().allMatch(gap -> ga
     }
 
     /** Reads a full backup, its table copies, and the log from there up to the first batch of this run. */
-private void verify(BaseBackups bases, long firstBatch) throws IOException {
-Manifest base = bases.full();
-ClusterData.of(repository, base);
-progress.willVerify(bases.all().stream().mapToLong(Manifest::bytes).sum());
-for (Manifest backup : bases.all()) { for (var table : backup.tables()) { for (var file : table.files()) {
-ChunkReader.verify(repository.storage(), new BackupFile(backup.directory(), table, file), this::verified); } } }
-try (var reader = log.read(log.list(), base.log().orElseThrow().start().group())) {
+    private void verify(BaseBackups bases, long firstBatch) throws IOException {
+        Manifest base = bases.full();
+        ClusterData.of(repository, base);
+        progress.willVerify(bases.all().stream().mapToLong(Manifest::bytes).sum());
+        for (Manifest backup : bases.all()) {
+            for (var table : backup.tables()) {
+                for (var file : table.files()) {
+                    ChunkReader.verify(
+                            repository.storage(), new BackupFile(backup.directory(), table, file), this::verified);
+                }
+            }
+        }
+        try (var reader = log.read(log.list(), base.log().orElseThrow().start().group())) {
             var batch = reader.next();
             for (; batch != null && batch.header().sequence() < firstBatch; batch = reader.next()) {
                 progress.willVerify(batch.bytes());

@@ -42,7 +42,9 @@ final class ShippingRound {
      */
     record Result(
             SortedMap<String, LoggedTable> followed,
-            Optional<Gap> gap, List<TableSwitch> switches, List<Changes> changes,
+            Optional<Gap> gap,
+            List<TableSwitch> switches,
+            List<Changes> changes,
             Map<String, Long> behind,
             Backlog backlog,
             boolean hasMore) {}
@@ -79,7 +81,7 @@ final class ShippingRound {
     private final Set<String> withUnreadIndexes = new HashSet<>();
     private final List<Changes> changes = new ArrayList<>();
     private final List<TableSwitch> switches;
-private boolean hasMore;
+    private boolean hasMore;
 
     ShippingRound(Sources sources, LogWriter log, Backlog backlog, NextBatch batch, boolean attachesAll) {
         this.sources = sources;
@@ -91,20 +93,26 @@ private boolean hasMore;
         this.topology = batch.topology();
         this.attachesAll = attachesAll;
         this.periodMillis = batch.periodMillis();
-this.switches = new ArrayList<>(log.switches());
+        this.switches = new ArrayList<>(log.switches());
     }
 
     Result read() throws IOException {
         findTables();
         var gap = attach();
-switches.replaceAll(switched -> switched.after(nextSequence, now, followed.get(switched.table())));
+        switches.replaceAll(switched -> switched.after(nextSequence, now, followed.get(switched.table())));
         poll();
         withUnreadIndexes.forEach(table -> behind.merge(table, beforeNow(shippedUntil(table)), Math::min));
         sources.indexes().retain(current.keySet());
         nextHeads.keySet().removeIf(id -> stillLost.contains(id.table()));
         Invariant.check(behind.keySet().containsAll(stillLost), "a table that has lost changes counts as complete");
         return new Result(
-                followed, gap, switches, changes, behind, new Backlog(stillLost, nextCompleteUntil, nextHeads), hasMore);
+                followed,
+                gap,
+                switches,
+                changes,
+                behind,
+                new Backlog(stillLost, nextCompleteUntil, nextHeads),
+                hasMore);
     }
 
     /** A table that cannot be read keeps its logged indexes, and counts as behind. */
@@ -134,11 +142,20 @@ switches.replaceAll(switched -> switched.after(nextSequence, now, followed.get(s
                     stillLost.add(table.getName());
                 }
             } else if (!attachesAll && !table.getLoadSource().isEmpty()) {
-// The creation epoch of a loaded table is that in which its load began, so it may be older than the log's topology.
-switches.add(new TableSwitch(table.getName(), table.getCreatedEpoch(), known != null, nextSequence, shippedUntil(table.getName()), 0, 0, 0));
-followed.put(table.getName(), new LoggedTable(definition, 0, Map.of()));
-stillLost.add(table.getName());
-} else if (attachesAll || table.getCreatedEpoch() <= log.loggedEpoch()) {
+                // The creation epoch of a loaded table is that in which its load began, so it may be older than the
+                // log's topology.
+                switches.add(new TableSwitch(
+                        table.getName(),
+                        table.getCreatedEpoch(),
+                        known != null,
+                        nextSequence,
+                        shippedUntil(table.getName()),
+                        0,
+                        0,
+                        0));
+                followed.put(table.getName(), new LoggedTable(definition, 0, Map.of()));
+                stillLost.add(table.getName());
+            } else if (attachesAll || table.getCreatedEpoch() <= log.loggedEpoch()) {
                 // A table that is older than the log's topology, and not in it, is of another history.
                 followed.put(table.getName(), new LoggedTable(definition, 0, Map.of()));
                 stillLost.add(table.getName());
@@ -159,32 +176,39 @@ stillLost.add(table.getName());
     private Optional<Gap> attach() throws IOException {
         var attached = sources.poller()
                 .currentPositions(stillLost.stream().map(current::get).toList());
-        
+
         attached.forEach((name, positions) -> {
             var definition = requireNonNull(followed.get(name)).definition();
             followed.put(name, new LoggedTable(definition, nextSequence, positions));
         });
         stillLost.removeAll(attached.keySet());
-        var lost = attached.keySet().stream().filter(name -> !isNewlySwitched(name)).sorted().toList();
-if (lost.isEmpty() && !attachesAll) { return Optional.empty(); }
-boolean isOfAll = attachesAll || lost.size() == followed.size();
+        var lost = attached.keySet().stream()
+                .filter(name -> !isNewlySwitched(name))
+                .sorted()
+                .toList();
+        if (lost.isEmpty() && !attachesAll) {
+            return Optional.empty();
+        }
+        boolean isOfAll = attachesAll || lost.size() == followed.size();
         long from = newest.map(last -> isOfAll
                         ? last.completeUntil(sources.scope())
-                        : lost.stream().mapToLong(last::completeUntil)
-                                .reduce(Long.MAX_VALUE, Math::min))
+                        : lost.stream().mapToLong(last::completeUntil).reduce(Long.MAX_VALUE, Math::min))
                 .orElse(0L);
-        List<String> names =
-                isOfAll ? List.of() : lost;
+        List<String> names = isOfAll ? List.of() : lost;
         return Optional.of(new Gap(newest.map(Header::sequence).orElse(0L), from, nextSequence, now, names));
     }
 
     /** Whether the table is a loaded generation that no earlier batch has attached. */
-private boolean isNewlySwitched(String table) {
-  long epoch = requireNonNull(current.get(table)).getCreatedEpoch();
-  return switches.stream().anyMatch(switched -> switched.table().equals(table) && switched.epoch() == epoch && switched.isCurrent() && switched.attachedIn() == 0);
-}
+    private boolean isNewlySwitched(String table) {
+        long epoch = requireNonNull(current.get(table)).getCreatedEpoch();
+        return switches.stream()
+                .anyMatch(switched -> switched.table().equals(table)
+                        && switched.epoch() == epoch
+                        && switched.isCurrent()
+                        && switched.attachedIn() == 0);
+    }
 
-private void poll() throws IOException {
+    private void poll() throws IOException {
         var requests = new ArrayList<Request>();
         for (LoggedTable table : followed.values()) {
             if (stillLost.contains(table.name())) {

@@ -1,10 +1,10 @@
 package io.aitta.backup;
-import io.aitta.backup.LogBatch.LoggedTable;
-import org.jspecify.annotations.Nullable;
-import java.time.Instant;
-import java.util.Optional;
-import java.util.List;
+
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A generation of a table that a merge, a restore or an import has loaded. No binlog describes its first rows, so the log
@@ -19,40 +19,59 @@ import com.fasterxml.jackson.annotation.JsonIgnore;
  * @param endBatch the first batch that no longer lists the new generation; 0 while it exists
  * @param endMillis the {@code readMillis} of {@code endBatch}
  */
-public record TableSwitch(String table, long epoch, boolean replaces, long batch, long fromMillis, long attachedIn, long endBatch, long endMillis) {
+public record TableSwitch(
+        String table,
+        long epoch,
+        boolean replaces,
+        long batch,
+        long fromMillis,
+        long attachedIn,
+        long endBatch,
+        long endMillis) {
 
     @JsonIgnore
-boolean isCurrent() { return endBatch == 0; }
+    boolean isCurrent() {
+        return endBatch == 0;
+    }
 
     /** This switch after a batch, in which the log has {@code logged} under the table's name. */
     TableSwitch after(long sequence, long readMillis, LogBatch.@Nullable LoggedTable logged) {
-        if (!isCurrent()) { return this; }
+        if (!isCurrent()) {
+            return this;
+        }
         if (logged == null || logged.definition().epoch() != epoch) {
             return new TableSwitch(table, epoch, replaces, batch, fromMillis, attachedIn, sequence, readMillis);
         }
-        return attachedIn != 0 ? this : new TableSwitch(table, epoch, replaces, batch, fromMillis, logged.attachedIn(), 0, 0);
+        return attachedIn != 0
+                ? this
+                : new TableSwitch(table, epoch, replaces, batch, fromMillis, logged.attachedIn(), 0, 0);
     }
 
     /** Whether the log followed the new generation when a backup began, so that it has all changes that the backup lacks. */
     boolean isAttachedAt(Optional<BackupLog.Mark> backupStart) {
-        return attachedIn != 0 && backupStart.isPresent() && attachedIn <= backupStart.get().batch();
+        return attachedIn != 0
+                && backupStart.isPresent()
+                && attachedIn <= backupStart.get().batch();
     }
 
     /** Whether a restore that starts from this full backup can disregard the switch. */
     public boolean precedes(Manifest backup) {
         var start = backup.log().map(Manifest.LogSpan::start);
-        return isAttachedAt(start) || !isCurrent() && start.isPresent() && endBatch <= start.get().batch();
+        return isAttachedAt(start)
+                || !isCurrent() && start.isPresent() && endBatch <= start.get().batch();
     }
 
     /** The first of these table copies that the log continues. Later ones never change the choice of a resumed restore. */
     public Optional<Manifest> copyAmong(List<Manifest> copies) {
         return copies.stream()
-                .filter(copy -> copy.table(table, epoch).isPresent() && isAttachedAt(copy.log().map(Manifest.LogSpan::start)))
+                .filter(copy -> copy.table(table, epoch).isPresent()
+                        && isAttachedAt(copy.log().map(Manifest.LogSpan::start)))
                 .findFirst();
     }
 
     /** The start of a sentence. */
     public String describe() {
-        return "table '" + table + "' was " + (replaces ? "replaced by a merge, " : "created by ") + "a restore or an import after " + Instant.ofEpochMilli(fromMillis);
+        return "table '" + table + "' was " + (replaces ? "replaced by a merge, " : "created by ")
+                + "a restore or an import after " + Instant.ofEpochMilli(fromMillis);
     }
 }

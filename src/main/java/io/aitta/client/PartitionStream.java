@@ -1,15 +1,9 @@
 package io.aitta.client;
-import com.google.protobuf.UnsafeByteOperations;
-import java.io.InputStream;
-import java.io.IOException;
-import io.grpc.KnownLength;
-import io.grpc.Status;
-import io.grpc.MethodDescriptor;
-import java.io.DataInputStream;
-import com.google.protobuf.ByteString;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
@@ -17,6 +11,12 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.grpc.ClientCall;
+import io.grpc.KnownLength;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
@@ -36,44 +36,59 @@ public final class PartitionStream implements AutoCloseable {
     /** Either a record or the end of the stream; exactly one field is non-null. */
     private record Arrival(@Nullable Received record, @Nullable AittaException end) {}
 
-private record Received(BackupRecord message, ByteString encoded) {}
+    private record Received(BackupRecord message, ByteString encoded) {}
 
-private static final MethodDescriptor<ReadPartitionRequest, Received> METHOD = BackupGrpc.getReadPartitionMethod().toBuilder(BackupGrpc.getReadPartitionMethod().getRequestMarshaller(), new KeepingMarshaller()).build();
+    private static final MethodDescriptor<ReadPartitionRequest, Received> METHOD =
+            BackupGrpc.getReadPartitionMethod().toBuilder(
+                            BackupGrpc.getReadPartitionMethod().getRequestMarshaller(), new KeepingMarshaller())
+                    .build();
 
-/** Decodes a record, and keeps its encoding. */
-private static final class KeepingMarshaller implements MethodDescriptor.Marshaller<Received> {
-@Override public InputStream stream(Received record) { return record.encoded().newInput(); }
+    /** Decodes a record, and keeps its encoding. */
+    private static final class KeepingMarshaller implements MethodDescriptor.Marshaller<Received> {
+        @Override
+        public InputStream stream(Received record) {
+            return record.encoded().newInput();
+        }
 
-@Override public Received parse(InputStream in) {
-try {
-byte[] encoded = in instanceof KnownLength ? new byte[in.available()] : in.readAllBytes();
-if (in instanceof KnownLength) { new DataInputStream(in).readFully(encoded); }
-return new Received(BackupRecord.parseFrom(encoded), UnsafeByteOperations.unsafeWrap(encoded));
-} catch (IOException e) { throw Status.INTERNAL.withDescription("a record of a partition cannot be decoded").withCause(e).asRuntimeException(); } } }
+        @Override
+        public Received parse(InputStream in) {
+            try {
+                byte[] encoded = in instanceof KnownLength ? new byte[in.available()] : in.readAllBytes();
+                if (in instanceof KnownLength) {
+                    new DataInputStream(in).readFully(encoded);
+                }
+                return new Received(BackupRecord.parseFrom(encoded), UnsafeByteOperations.unsafeWrap(encoded));
+            } catch (IOException e) {
+                throw Status.INTERNAL
+                        .withDescription("a record of a partition cannot be decoded")
+                        .withCause(e)
+                        .asRuntimeException();
+            }
+        }
+    }
 
     private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
     private final Router router;
     private final Endpoint node;
     private final ClientCall<?, ?> stream;
     private boolean ended;
-private ByteString lastEncoded = ByteString.EMPTY;
+    private ByteString lastEncoded = ByteString.EMPTY;
 
     PartitionStream(Transport transport, Router router, ReadPartitionRequest request) {
         this.router = router;
         this.node = router.pick(request.getTable(), request.getPartition());
-        this.stream = transport.open(
-                node, METHOD, request, new Transport.StreamObserver<Received>() {
-                    @Override
-                    public void next(Received record) {
-                        router.stats().responded(node);
-                        arrivals.add(new Arrival(record, null));
-                    }
+        this.stream = transport.open(node, METHOD, request, new Transport.StreamObserver<Received>() {
+            @Override
+            public void next(Received record) {
+                router.stats().responded(node);
+                arrivals.add(new Arrival(record, null));
+            }
 
-                    @Override
-                    public void ended(AittaException why) {
-                        arrivals.add(new Arrival(null, why));
-                    }
-                });
+            @Override
+            public void ended(AittaException why) {
+                arrivals.add(new Arrival(null, why));
+            }
+        });
         stream.request(WINDOW);
     }
 
@@ -108,7 +123,9 @@ private ByteString lastEncoded = ByteString.EMPTY;
             arrivals.add(arrival);
             throw arrival.end();
         }
-        Received received = requireNonNull(arrival.record()); BackupRecord record = received.message(); lastEncoded = received.encoded();
+        Received received = requireNonNull(arrival.record());
+        BackupRecord record = received.message();
+        lastEncoded = received.encoded();
         ended = record.hasEnd();
         if (!ended) {
             stream.request(1);
@@ -117,9 +134,11 @@ private ByteString lastEncoded = ByteString.EMPTY;
     }
 
     /** The last record as the node has sent it. For a caller that stores records, this is cheaper than encoding them again. */
-public byte[] lastEncoded() { return lastEncoded.toByteArray(); }
+    public byte[] lastEncoded() {
+        return lastEncoded.toByteArray();
+    }
 
-/** Cancels the stream. Idempotent. */
+    /** Cancels the stream. Idempotent. */
     @Override
     public void close() {
         stream.cancel("the stream was closed", null);

@@ -11,7 +11,6 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
-import io.aitta.proto.v1.BackupEvents;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Partition;

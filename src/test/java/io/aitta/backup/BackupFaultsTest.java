@@ -139,7 +139,8 @@ class BackupFaultsTest {
 
         for (long attachedIn : List.of(known.attachedIn(), log.nextSequence())) {
             var tables = new TreeMap<>(Map.of("a", new LogBatch.LoggedTable(known.definition(), attachedIn, ahead)));
-            var round = new ShippingRound.Result(tables, Optional.empty(), List.of(), List.of(), Map.of(), Backlog.UNKNOWN, false);
+            var round = new ShippingRound.Result(
+                    tables, Optional.empty(), List.of(), List.of(), Map.of(), Backlog.UNKNOWN, false);
             var batch = new NextBatch(log, Manifest.Scope.CLUSTER, world.tuning, time, world.topology())
                     .build(round, List.of(), null, time.after());
 

@@ -52,8 +52,9 @@ final class BackupSimulation implements AutoCloseable {
         CLOCK_ORDERS,
         /** The binlog lacks a write that the store has. All checksums are right, so only the drill can find that. */
         BINLOG_LACKS_A_WRITE,
-/** A loaded table is followed from its first log entry, as if it had been created empty. */
-LOADS_ARE_NOT_COPIED }
+        /** A loaded table is followed from its first log entry, as if it had been created empty. */
+        LOADS_ARE_NOT_COPIED
+    }
 
     private static final int ACTIONS = 60;
     private static final int KEYS = 24;
@@ -97,7 +98,7 @@ LOADS_ARE_NOT_COPIED }
     private ContinuousBackup second;
     private SimulatedNode snapshot;
     private int values;
-private int switches;
+    private int switches;
 
     /** The moment up to which the log is known to be complete. */
     private int shipped;
@@ -124,7 +125,7 @@ private int switches;
                 Duration.ZERO,
                 64);
         world.lacksMonotonicClock = bug == Bug.CLOCK_ORDERS;
-world.hidesLoads = bug == Bug.LOADS_ARE_NOT_COPIED;
+        world.hidesLoads = bug == Bug.LOADS_ARE_NOT_COPIED;
         if (bug == Bug.POSITIONS_NAME_NO_HISTORY) {
             world.records = record -> {
                 var without = record.toBuilder();
@@ -188,7 +189,7 @@ world.hidesLoads = bug == Bug.LOADS_ARE_NOT_COPIED;
             case 22, 23 -> checkNewest();
             case 24 -> checkFailedRestore();
             case 25 -> withFaults("a scheduled backup beside the follower", true, this::schedule);
-case 26, 27 -> load();
+            case 26, 27 -> load();
             default -> checkTime(history.get(random.nextInt(history.size())));
         }
     }
@@ -209,7 +210,7 @@ case 26, 27 -> load();
             case 17 -> damage();
             case 18 -> checkNewest();
             case 19 -> checkNumbered();
-case 20, 21 -> load();
+            case 20, 21 -> load();
             default -> checkTime(history.get(random.nextInt(history.size())));
         }
     }
@@ -274,25 +275,36 @@ case 20, 21 -> load();
     }
 
     private void load() throws IOException {
-long generation = world.node.beginLoad();
-if (random.nextBoolean()) { ship(); }
-switchTo(generation);
-if (random.nextBoolean()) { ship(); checkNewest(); } }
+        long generation = world.node.beginLoad();
+        if (random.nextBoolean()) {
+            ship();
+        }
+        switchTo(generation);
+        if (random.nextBoolean()) {
+            ship();
+            checkNewest();
+        }
+    }
 
-/** The end of a merge, which keeps the keys, or of an import, which may also create its table. */
-private void switchTo(long generation) {
-String table = random.nextBoolean() ? "a" : "b";
-say("switch " + table);
-switches++;
-var rows = new TreeMap<String, String>();
-IntStream.range(0, KEYS / 2).forEach(i -> rows.put(key(), "value-" + values++));
-world.node.switchTo(table, generation, random.nextBoolean() ? rows : world.node.content().getOrDefault(table, rows));
-record();
-if (rollsBack) {
-// A disk that was put back uses the same epochs again, so the position needs a fingerprint.
-write(table, key(), "value-" + values++); } }
+    /** The end of a merge, which keeps the keys, or of an import, which may also create its table. */
+    private void switchTo(long generation) {
+        String table = random.nextBoolean() ? "a" : "b";
+        say("switch " + table);
+        switches++;
+        var rows = new TreeMap<String, String>();
+        IntStream.range(0, KEYS / 2).forEach(i -> rows.put(key(), "value-" + values++));
+        world.node.switchTo(
+                table,
+                generation,
+                random.nextBoolean() ? rows : world.node.content().getOrDefault(table, rows));
+        record();
+        if (rollsBack) {
+            // A disk that was put back uses the same epochs again, so the position needs a fingerprint.
+            write(table, key(), "value-" + values++);
+        }
+    }
 
-/** Parent and child get a change near the split, so that their positions have fingerprints. */
+    /** Parent and child get a change near the split, so that their positions have fingerprints. */
     private void split() {
         String table = table();
         String key = key();
@@ -400,8 +412,10 @@ write(table, key(), "value-" + values++); } }
         if (!backup.isWriting()) {
             return;
         }
-        backup.merge(); int switchesBefore = switches;
-        for (int i = 0; backup.backUpIfDue(); i++) { assertThat(i).as("full backups in a row").isLessThan(4 + switches - switchesBefore);
+        backup.merge();
+        int switchesBefore = switches;
+        for (int i = 0; backup.backUpIfDue(); i++) {
+            assertThat(i).as("full backups in a row").isLessThan(4 + switches - switchesBefore);
         }
         backup.report();
     }
@@ -447,7 +461,11 @@ write(table, key(), "value-" + values++); } }
             }
             if (meanwhile.nextInt(8) == 0) {
                 isNested[0] = true;
-                write(2); if (meanwhile.nextInt(12) == 0) { switchTo(world.node.beginLoad()); } if (shipsMeanwhile) {
+                write(2);
+                if (meanwhile.nextInt(12) == 0) {
+                    switchTo(world.node.beginLoad());
+                }
+                if (shipsMeanwhile) {
                     tolerating(() -> world.ship(process));
                 }
                 isNested[0] = false;

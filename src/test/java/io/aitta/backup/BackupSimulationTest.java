@@ -28,7 +28,8 @@ class BackupSimulationTest {
         "POSITIONS_NAME_NO_HISTORY, 31",
         "BATCHES_ARE_NOT_CHAINED, 12",
         "CLOCK_ORDERS, 15",
-        "BINLOG_LACKS_A_WRITE, 1", "LOADS_ARE_NOT_COPIED, 3"
+        "BINLOG_LACKS_A_WRITE, 1",
+        "LOADS_ARE_NOT_COPIED, 3"
     })
     void aPlantedBugIsFound(Bug bug, long knownSeed) {
         Seeds.find(bug, knownSeed, 100, seed -> run(seed, bug));

@@ -1,5 +1,4 @@
 package io.aitta.backup;
-import io.aitta.proto.v1.Partition;
 
 import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.Manifest.Scope;
@@ -7,6 +6,7 @@ import io.aitta.backup.restore.Restore;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
@@ -58,10 +58,10 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     /** Whether the backup's own clock jumps with that of the cluster, so that it cannot notice the jump. */
     volatile boolean lacksMonotonicClock;
 
-/** Whether the topology does not tell a loaded table from one that was created empty. */
-volatile boolean hidesLoads;
+    /** Whether the topology does not tell a loaded table from one that was created empty. */
+    volatile boolean hidesLoads;
 
-volatile List<Partition> sizes = List.of();
+    volatile List<Partition> sizes = List.of();
 
     /** Whether 'backup create' runs. It waits in a loop of its own, so each of its rounds takes time. */
     private volatile boolean isScheduled;
@@ -134,14 +134,22 @@ volatile List<Partition> sizes = List.of();
         return restore(until, new SimulatedTarget(), temporary);
     }
 
-    Restored restore(String until, SimulatedTarget target, Path temporaryDirectory) throws IOException { return restore(Scope.CLUSTER, until, target, temporaryDirectory); }
+    Restored restore(String until, SimulatedTarget target, Path temporaryDirectory) throws IOException {
+        return restore(Scope.CLUSTER, until, target, temporaryDirectory);
+    }
 
-Map<String, String> restoreTable(String table, String until) throws IOException { return restore(Scope.of(table), until, new SimulatedTarget(), temporary).content().get(table); }
+    Map<String, String> restoreTable(String table, String until) throws IOException {
+        return restore(Scope.of(table), until, new SimulatedTarget(), temporary)
+                .content()
+                .get(table);
+    }
 
-private Restored restore(Scope scope, String until, SimulatedTarget target, Path temporaryDirectory) throws IOException {
+    private Restored restore(Scope scope, String until, SimulatedTarget target, Path temporaryDirectory)
+            throws IOException {
         boolean isNumber = until.matches("\\d+");
         String[] timeAndBatch = until.replace("batch:", "@").split("@");
-        var options = new Restore.Options(scope,
+        var options = new Restore.Options(
+                scope,
                 Optional.empty(),
                 isNumber ? OptionalInt.of(Integer.parseInt(until)) : OptionalInt.empty(),
                 isNumber || timeAndBatch[0].isEmpty()
@@ -158,7 +166,11 @@ private Restored restore(Scope scope, String until, SimulatedTarget target, Path
     @Override
     public Topology topology() {
         step.run();
-        var topology = node.topology().toBuilder(); if (hidesLoads) { topology.getTablesBuilderList().forEach(Table.Builder::clearLoadSource); } return topology.build();
+        var topology = node.topology().toBuilder();
+        if (hidesLoads) {
+            topology.getTablesBuilderList().forEach(Table.Builder::clearLoadSource);
+        }
+        return topology.build();
     }
 
     @Override
@@ -210,5 +222,8 @@ private Restored restore(Scope scope, String until, SimulatedTarget target, Path
         return List.of();
     }
 
-@Override public List<Partition> partitionsWithLoad(Optional<String> table) { return sizes; }
+    @Override
+    public List<Partition> partitionsWithLoad(Optional<String> table) {
+        return sizes;
+    }
 }

@@ -414,8 +414,10 @@ class ContinuousBackupTest extends BackupFixture {
             assertThat(report.getStartedMillis()).as("the lag must grow").isLessThanOrEqualTo(beforeGap);
         });
         reports.clear();
-// The full backup covers the restored table only if the log follows that table already.
-ship(); backup.backUpIfDue(); put("t", "key-4", "after the full backup");
+        // The full backup covers the restored table only if the log follows that table already.
+        ship();
+        backup.backUpIfDue();
+        put("t", "key-4", "after the full backup");
         long afterGap = pointInTime();
         ship();
 

@@ -33,7 +33,8 @@ class RetentionTest {
                         new PartitionFile(0, SlotRange.ALL, Map.of(), base, 0, 0, 0, 0, 0, 0, 0, "0", List.of()))
                 .toList();
         var table = new TableBackup("t", 1, true, 1, Map.of(), TableOptions.getDefaultInstance(), files, List.of());
-        newest = new Manifest(number, beginRun(number), "cluster", 0, 0, scope, List.of(table), Optional.empty(), Optional.empty());
+        newest = new Manifest(
+                number, beginRun(number), "cluster", 0, 0, scope, List.of(table), Optional.empty(), Optional.empty());
         BackupRepository.in(root).complete(newest);
     }
 

@@ -110,7 +110,9 @@ final class SimulatedNode {
         copy.turns = turns;
         tables.forEach((name, table) -> copy.tables.put(
                 name,
-                new Table(table.epoch(), table.loadSource(),
+                new Table(
+                        table.epoch(),
+                        table.loadSource(),
                         new ArrayList<>(
                                 table.partitions().stream().map(Partition::copy).toList()))));
         return copy;
@@ -132,17 +134,20 @@ final class SimulatedNode {
     }
 
     /** Returns the creation epoch of a generation that the topology does not show yet. */
-long beginLoad() { return ++epoch; }
+    long beginLoad() {
+        return ++epoch;
+    }
 
-/** Replaces or creates a table, with one partition. The entries of the load have no changes. */
-void switchTo(String table, long generation, Map<String, String> rows) {
-var partition = new Partition();
-partition.rows.putAll(rows);
-partition.index = 3;
-tables.put(table, new Table(generation, "load", new ArrayList<>(List.of(partition))));
-epoch++; }
+    /** Replaces or creates a table, with one partition. The entries of the load have no changes. */
+    void switchTo(String table, long generation, Map<String, String> rows) {
+        var partition = new Partition();
+        partition.rows.putAll(rows);
+        partition.index = 3;
+        tables.put(table, new Table(generation, "load", new ArrayList<>(List.of(partition))));
+        epoch++;
+    }
 
-void drop(String table) {
+    void drop(String table) {
         tables.remove(table);
         epoch++;
     }
@@ -296,7 +301,8 @@ void drop(String table) {
         tables.forEach((name, table) -> {
             topology.addTablesBuilder()
                     .setName(name)
-                    .setCreatedEpoch(table.epoch()).setLoadSource(table.loadSource())
+                    .setCreatedEpoch(table.epoch())
+                    .setLoadSource(table.loadSource())
                     .setSharded(true)
                     .setReplicas(1)
                     .setPartitions(table.partitions().size());

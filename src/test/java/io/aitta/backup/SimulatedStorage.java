@@ -1,5 +1,4 @@
 package io.aitta.backup;
-import java.util.OptionalLong;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -10,6 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
 
@@ -20,7 +20,7 @@ final class SimulatedStorage implements BackupStorage {
     volatile boolean overwrites;
     volatile boolean hasOverwritten;
 
-volatile OptionalLong freeBytes = OptionalLong.empty();
+    volatile OptionalLong freeBytes = OptionalLong.empty();
 
     /** Is called with a description before each request, and also after each one that changes a file. It may throw. */
     volatile Consumer<String> step = request -> {};
@@ -108,5 +108,8 @@ volatile OptionalLong freeBytes = OptionalLong.empty();
     @Override
     public void close() {}
 
-@Override public OptionalLong freeBytes() { return freeBytes; }
+    @Override
+    public OptionalLong freeBytes() {
+        return freeBytes;
+    }
 }

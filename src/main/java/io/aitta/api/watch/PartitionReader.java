@@ -415,7 +415,8 @@ final class PartitionReader {
 
     private void addRows(ScanReply.Page page) {
         checkSnapshot(page.index());
-        var rows = RowEvents.of(page.rows().rows()); add(rows.toWireRecord(), rows.count());
+        var rows = RowEvents.of(page.rows().rows());
+        add(rows.toWireRecord(), rows.count());
         next = page.rows().next();
         if (next == null) {
             end();
@@ -466,10 +467,17 @@ final class PartitionReader {
     }
 
     private void add(List<Event> more) {
-        add(BackupRecord.newBuilder().setEvents(BackupEvents.newBuilder().addAllEvents(more)).build(), more.size()); }
+        add(
+                BackupRecord.newBuilder()
+                        .setEvents(BackupEvents.newBuilder().addAllEvents(more))
+                        .build(),
+                more.size());
+    }
 
-private void add(BackupRecord record, int count) { events += count; bytes += count == 0 ? 0 : record.getSerializedSize();
-ready.add(record);
+    private void add(BackupRecord record, int count) {
+        events += count;
+        bytes += count == 0 ? 0 : record.getSerializedSize();
+        ready.add(record);
     }
 
     private void end() {

@@ -85,11 +85,18 @@ public final class RestoreDrill {
         Manifest full = newestFirst.get(0);
         var base = newestFirst.stream().skip(1).findFirst().filter(found -> head.isPresent());
         try {
-            for (Manifest copy : catalog.tableCopies()) { if (copy.number() > full.number()) { replay(copy); } }
-// The full backup comes last, because its digests are the expected ones.
-replay(full); if (base.isPresent()) {
-                var copies = catalog.tableCopies().stream().filter(copy -> copy.number() < full.number()).toList();
-rollForward(head.orElseThrow(), base.get(), copies, full);
+            for (Manifest copy : catalog.tableCopies()) {
+                if (copy.number() > full.number()) {
+                    replay(copy);
+                }
+            }
+            // The full backup comes last, because its digests are the expected ones.
+            replay(full);
+            if (base.isPresent()) {
+                var copies = catalog.tableCopies().stream()
+                        .filter(copy -> copy.number() < full.number())
+                        .toList();
+                rollForward(head.orElseThrow(), base.get(), copies, full);
             } else {
                 skipped.add("no changes are replayed, because no log leads from an earlier full backup to backup "
                         + full.number() + "; " + ADVICE);
@@ -147,9 +154,13 @@ rollForward(head.orElseThrow(), base.get(), copies, full);
                 || full.log()
                         .filter(span -> head.listing().last() <= span.end().batch() + 1)
                         .isPresent();
-        boolean isSwitched = head.checkpoint().switches().stream().anyMatch(switched -> switched.table().equals(table.name()) && !switched.precedes(base));
-if (isSwitched && !isTooEarly) { return "it was merged, restored or imported since backup " + base.number() + "; " + ADVICE; }
-return isTooEarly ? "the log has not caught up yet with backup " + full.number()
+        boolean isSwitched = head.checkpoint().switches().stream()
+                .anyMatch(switched -> switched.table().equals(table.name()) && !switched.precedes(base));
+        if (isSwitched && !isTooEarly) {
+            return "it was merged, restored or imported since backup " + base.number() + "; " + ADVICE;
+        }
+        return isTooEarly
+                ? "the log has not caught up yet with backup " + full.number()
                         + "; wait for the continuous backup, or for the next 'aitta backup create' without --full"
                 : "the log has a gap between backup " + base.number() + " and backup " + full.number() + "; " + ADVICE;
     }

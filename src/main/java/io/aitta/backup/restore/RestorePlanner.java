@@ -1,5 +1,4 @@
 package io.aitta.backup.restore;
-import io.aitta.backup.TableSwitch;
 
 import com.google.common.collect.Lists;
 import io.aitta.backup.Backup;
@@ -15,6 +14,7 @@ import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.RestorableRanges;
+import io.aitta.backup.TableSwitch;
 import io.aitta.backup.restore.ChangeReplay.Part;
 import java.io.Closeable;
 import java.io.IOException;
@@ -48,11 +48,11 @@ final class RestorePlanner implements Closeable {
             Optional<ClusterData> clusterData) {}
 
     private final BackupRepository repository;
-    
-/** All backups but the table copies, which must never be taken for the newest backup. */
-private final Catalog catalog;
 
-private final Catalog withCopies;
+    /** All backups but the table copies, which must never be taken for the newest backup. */
+    private final Catalog catalog;
+
+    private final Catalog withCopies;
     private final Restore.Options options;
     private final StagedLog.Progress progress;
     private final Consumer<String> warnings;
@@ -67,7 +67,8 @@ private final Catalog withCopies;
             Consumer<String> warnings)
             throws IOException {
         this.repository = repository;
-        this.withCopies = repository.catalog(); this.catalog = withCopies.withoutTableCopies();
+        this.withCopies = repository.catalog();
+        this.catalog = withCopies.withoutTableCopies();
         this.options = options;
         this.progress = progress;
         this.warnings = warnings;
@@ -109,7 +110,11 @@ private final Catalog withCopies;
         LogEnd end = period == null
                 ? new LogEnd.AtBatch(lastBatch)
                 : new LogEnd.AtTime(period, options.untilMillis().orElseThrow());
-        return withLog(head.orElseThrow(), end, backup -> backup.isTableCopy() || backup.number() == choice.backup(), table -> {});
+        return withLog(
+                head.orElseThrow(),
+                end,
+                backup -> backup.isTableCopy() || backup.number() == choice.backup(),
+                table -> {});
     }
 
     /** The end of the log; empty if there is no log. */
@@ -128,7 +133,8 @@ private final Catalog withCopies;
     }
 
     private Plan numbered(int number, Consumer<TableBackup> checkEarly) throws IOException {
-        Backup backup = withCopies.backup(number)
+        Backup backup = withCopies
+                .backup(number)
                 .orElseThrow(() -> new BackupException(
                         "there is no " + (catalog.newest() == 0 ? "complete backup" : "backup " + number) + " in '"
                                 + repository.location() + "'"));
@@ -160,11 +166,17 @@ private final Catalog withCopies;
 
     /** What can be restored although a file of the plan's full backup is corrupt. Continues the error's sentence. */
     String adviceForCorrupt(Plan plan) {
-boolean usesCopies = staged != null && staged.tables().stream().anyMatch(table -> table.base().isTableCopy());
-int number = plan.backup().number();
-return (usesCopies ? ". If it is not a file of backup " + number + ", --until " + number + " restores that backup, and --table takes another table. Otherwise that backup is corrupt" : "") + adviceForCorruptFullBackup(plan); }
+        boolean usesCopies = staged != null
+                && staged.tables().stream().anyMatch(table -> table.base().isTableCopy());
+        int number = plan.backup().number();
+        return (usesCopies
+                        ? ". If it is not a file of backup " + number + ", --until " + number
+                                + " restores that backup, and --table takes another table. Otherwise that backup is corrupt"
+                        : "")
+                + adviceForCorruptFullBackup(plan);
+    }
 
-private String adviceForCorruptFullBackup(Plan plan) {
+    private String adviceForCorruptFullBackup(Plan plan) {
         String earlier = adviceOfFullBackupBefore(plan.backup());
         if (earlier.isEmpty()) {
             return "; there is no earlier full backup. Replace the file from a copy of the location, or restore the"
@@ -255,29 +267,43 @@ private String adviceForCorruptFullBackup(Plan plan) {
         var times = ranges.stream().map(RestorableRanges.Range::toString).toList();
         throw new BackupException(Instant.ofEpochMilli(millis) + " cannot be restored. The log has "
                 + (times.isEmpty() ? "no time yet" : String.join(", and ", times))
-                + ". Choose such a time, or a backup from 'aitta backup list' with --until NUMBER" + adviceForSwitch(head, ranges, millis)); }
+                + ". Choose such a time, or a backup from 'aitta backup list' with --until NUMBER"
+                + adviceForSwitch(head, ranges, millis));
+    }
 
-/** Further sentences, if a time cannot be restored because a table was switched. */
-private String adviceForSwitch(Head head, List<RestorableRanges.Range> ranges, long millis) {
-var copies = withCopies.tableCopies();
-var periods = ClockPeriod.of(head).stream().filter(period -> period.hasTime(millis)).toList();
-for (TableSwitch switched : Lists.reverse(head.checkpoint().switches())) {
-if (options.scope().includes(switched.table()) && periods.stream().flatMap(period -> RestorableRanges.holeOf(switched, period, copies).stream()).anyMatch(hole -> hole.contains(millis))) {
-boolean isOfAll = options.scope().table().isEmpty();
-boolean hasStateBefore = (isOfAll || switched.replaces()) && ranges.stream().anyMatch(range -> range.contains(switched.fromMillis()));
-return ". The " + switched.describe() + ", and had not been copied anew by the wanted time"
- + (hasStateBefore ? "; --until " + Instant.ofEpochMilli(switched.fromMillis()) + " restores the state before that switch" : "")
- + (isOfAll ? "; --table takes another table" : ""); } }
-return ""; }
+    /** Further sentences, if a time cannot be restored because a table was switched. */
+    private String adviceForSwitch(Head head, List<RestorableRanges.Range> ranges, long millis) {
+        var copies = withCopies.tableCopies();
+        var periods = ClockPeriod.of(head).stream()
+                .filter(period -> period.hasTime(millis))
+                .toList();
+        for (TableSwitch switched : Lists.reverse(head.checkpoint().switches())) {
+            if (options.scope().includes(switched.table())
+                    && periods.stream()
+                            .flatMap(period -> RestorableRanges.holeOf(switched, period, copies).stream())
+                            .anyMatch(hole -> hole.contains(millis))) {
+                boolean isOfAll = options.scope().table().isEmpty();
+                boolean hasStateBefore = (isOfAll || switched.replaces())
+                        && ranges.stream().anyMatch(range -> range.contains(switched.fromMillis()));
+                return ". The " + switched.describe() + ", and had not been copied anew by the wanted time"
+                        + (hasStateBefore
+                                ? "; --until " + Instant.ofEpochMilli(switched.fromMillis())
+                                        + " restores the state before that switch"
+                                : "")
+                        + (isOfAll ? "; --table takes another table" : "");
+            }
+        }
+        return "";
+    }
 
-/** Rolls the newest backup forward that was complete before {@code end}, and is of the log's history. */
+    /** Rolls the newest backup forward that was complete before {@code end}, and is of the log's history. */
     private Plan withLog(Head head, LogEnd end, Predicate<Manifest> isBeforeEnd, Consumer<TableBackup> checkEarly)
             throws IOException {
         var bases = RestorableRanges.basesOf(head, catalog).stream()
                 .filter(isBeforeEnd)
                 .toList();
         var copies = withCopies.tableCopies().stream().filter(isBeforeEnd).toList();
-var forks = new ArrayList<String>();
+        var forks = new ArrayList<String>();
         for (Manifest base : Lists.reverse(bases)) {
             try {
                 Plan plan = rollForward(head, base, copies, end, checkEarly);
@@ -293,9 +319,11 @@ var forks = new ArrayList<String>();
                         ? "there is no full backup from before batch " + end.lastBatch()
                                 + "; choose a backup from 'aitta backup list' with --until NUMBER"
                         : forks.get(0) + "; --until "
-                                + bases.get(bases.size() - 1).number() + " restores the full backup alone"); }
+                                + bases.get(bases.size() - 1).number() + " restores the full backup alone");
+    }
 
-    private Plan rollForward(Head head, Manifest base, List<Manifest> copies, LogEnd end, Consumer<TableBackup> checkEarly)
+    private Plan rollForward(
+            Head head, Manifest base, List<Manifest> copies, LogEnd end, Consumer<TableBackup> checkEarly)
             throws IOException {
         rejectIfPartial(base);
         var inBase = tablesOf(base);

@@ -1,7 +1,4 @@
 package io.aitta.backup.restore;
-import java.util.ArrayDeque;
-import java.util.Queue;
-import io.aitta.backup.TableSwitch;
 
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
@@ -20,6 +17,7 @@ import io.aitta.backup.Manifest;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.backup.TableSwitch;
 import io.aitta.backup.restore.TimeCut.Window;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.SlotRange;
@@ -31,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -39,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -80,12 +80,12 @@ final class StagedLog implements Closeable {
     /** One table with its staged changes. A table that was dropped and created again counts as two tables. */
     final class StagedTable {
         /** Empty unless the table was loaded after the full backup. */
-private final Optional<TableSwitch> switched;
+        private final Optional<TableSwitch> switched;
 
-/** The table's copy if it was switched and has one; otherwise the full backup. */
-private final Manifest base;
+        /** The table's copy if it was switched and has one; otherwise the full backup. */
+        private final Manifest base;
 
-/** The table as it is in the backup; empty if the table was created after the backup. */
+        /** The table as it is in the backup; empty if the table was created after the backup. */
         private final Optional<TableBackup> inBackup;
 
         /** The table's parts, by their first slot. */
@@ -109,8 +109,8 @@ private final Manifest base;
         /** Empty until the table's positions in the log were compared with the backup. */
         private Optional<ForkCheck> forkCheck = Optional.empty();
 
-/** Present if the log is of another history. That matters only if the table still exists at the restored time. */
-private Optional<BackupException.Forked> fork = Optional.empty();
+        /** Present if the log is of another history. That matters only if the table still exists at the restored time. */
+        private Optional<BackupException.Forked> fork = Optional.empty();
 
         private final Map<Integer, TimeCut> cuts = new HashMap<>();
         private final TransactionCut transactions = new TransactionCut();
@@ -123,9 +123,9 @@ private Optional<BackupException.Forked> fork = Optional.empty();
 
         private StagedTable(TableBackup table) {
             this.switched = Optional.ofNullable(switches.get(Id.of(table)));
-this.base = switched.flatMap(found -> found.copyAmong(copies)).orElse(backup);
-this.continuesBackup = switched.isEmpty();
-this.inBackup = base.table(table.name(), table.epoch());
+            this.base = switched.flatMap(found -> found.copyAmong(copies)).orElse(backup);
+            this.continuesBackup = switched.isEmpty();
+            this.inBackup = base.table(table.name(), table.epoch());
             this.definition = table;
             if (inBackup.isEmpty()) {
                 parts.put(0, new Part(Optional.empty(), new ChangeSpool(SlotRange.ALL, StagedLog.this::newFile)));
@@ -163,17 +163,22 @@ this.inBackup = base.table(table.name(), table.epoch());
         }
 
         /** The backup that has the table's files, if it has any. */
-Manifest base() { return base; }
+        Manifest base() {
+            return base;
+        }
 
-private boolean lacksCopy() { return switched.isPresent() && !base.isTableCopy(); }
+        private boolean lacksCopy() {
+            return switched.isPresent() && !base.isTableCopy();
+        }
 
-private boolean hasChanges() {
+        private boolean hasChanges() {
             return parts.values().stream().anyMatch(part -> part.changes().events() > 0);
         }
 
         /** Whether the staged changes lead to the end of each file of a later backup of this table. */
         boolean reaches(TableBackup later) {
-            return fork.isEmpty() && later.files().stream().allMatch(file -> hasReached(file.partition(), file.index()));
+            return fork.isEmpty()
+                    && later.files().stream().allMatch(file -> hasReached(file.partition(), file.index()));
         }
 
         private boolean hasReached(int partition, long index) {
@@ -185,9 +190,13 @@ private boolean hasChanges() {
             if (attachedIn == logged.attachedIn()) {
                 return;
             }
-            boolean isAfterGap = switched.map(found -> found.attachedIn() != logged.attachedIn()).orElse(attachedIn != NOT_COMPARED && hasBegun);
+            boolean isAfterGap = switched.map(found -> found.attachedIn() != logged.attachedIn())
+                    .orElse(attachedIn != NOT_COMPARED && hasBegun);
             attachedIn = logged.attachedIn();
-            continuesBackup = !isAfterGap && !lacksCopy() && !logged.positions().isEmpty() && startsWithinBackup(logged.positions());
+            continuesBackup = !isAfterGap
+                    && !lacksCopy()
+                    && !logged.positions().isEmpty()
+                    && startsWithinBackup(logged.positions());
             forkCheck = Optional.of(new ForkCheck(base, logged));
         }
 
@@ -264,7 +273,12 @@ private boolean hasChanges() {
             hasReachedTime |= end instanceof LogEnd.AtTime time
                     && time.period().hasBatch(header.sequence())
                     && completeUntil >= time.millis();
-            try { forkCheck.ifPresent(check -> check.advance(header, logged)); } catch (BackupException.Forked found) { fork = Optional.of(found); continuesBackup = false; }
+            try {
+                forkCheck.ifPresent(check -> check.advance(header, logged));
+            } catch (BackupException.Forked found) {
+                fork = Optional.of(found);
+                continuesBackup = false;
+            }
             for (Stream stream : header.streams()) {
                 if (stream.table().equals(logged.name())) {
                     stream.splits().forEach((child, index) -> transactions.split(stream.partition(), child, index));
@@ -277,19 +291,19 @@ private boolean hasChanges() {
     private static final long NOT_COMPARED = -1;
 
     private final Manifest backup;
-private final List<Manifest> copies;
+    private final List<Manifest> copies;
     private final Scope scope;
     private final LogEnd end;
     private final Path temporary;
     private final Map<Id, StagedTable> all = new HashMap<>();
 
     /** The switches after the backup that the reading has not reached yet, the oldest first. */
-private final Queue<TableSwitch> laterSwitches = new ArrayDeque<>();
+    private final Queue<TableSwitch> laterSwitches = new ArrayDeque<>();
 
-/** The switches after the backup that the reading has reached. */
-private final Map<Id, TableSwitch> switches = new HashMap<>();
+    /** The switches after the backup that the reading has reached. */
+    private final Map<Id, TableSwitch> switches = new HashMap<>();
 
-/** The tables that existed at the restored time, by name. */
+    /** The tables that existed at the restored time, by name. */
     private final Map<String, StagedTable> selected = new TreeMap<>();
 
     /** The tables of the last batch that was taken, by name. */
@@ -306,8 +320,8 @@ private final Map<Id, TableSwitch> switches = new HashMap<>();
     /** The newest batch after the backup's end up to which no table lacks changes; 0 if there is none. */
     private long intactBatch;
 
-/** Whether the state of {@link #intactBatch}, or else the backup, has any of the wanted tables. */
-private boolean hasIntactTables;
+    /** Whether the state of {@link #intactBatch}, or else the backup, has any of the wanted tables. */
+    private boolean hasIntactTables;
 
     private Optional<ClusterData> clusterData = Optional.empty();
 
@@ -322,9 +336,10 @@ private boolean hasIntactTables;
     /**
      * @param backup must have all slots of its tables, and no write after {@code end}
      * @param copies the table copies that have no write after {@code end}
-* @param scope the tables to restore
+     * @param scope the tables to restore
      */
-    StagedLog(Manifest backup, List<Manifest> copies, Scope scope, LogEnd end, Path temporary) { this.copies = copies;
+    StagedLog(Manifest backup, List<Manifest> copies, Scope scope, LogEnd end, Path temporary) {
+        this.copies = copies;
         this.backup = backup;
         this.scope = scope;
         this.end = end;
@@ -334,7 +349,7 @@ private boolean hasIntactTables;
                 selected.put(table.name(), staged(table));
             }
         }
-hasIntactTables = !selected.isEmpty();
+        hasIntactTables = !selected.isEmpty();
     }
 
     private StagedTable staged(TableBackup table) {
@@ -363,12 +378,19 @@ hasIntactTables = !selected.isEmpty();
      */
     void read(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
         stage(log, head, progress, isEnough);
-for (StagedTable table : selected.values()) { if (table.fork.isPresent()) { throw table.fork.get(); } } }
+        for (StagedTable table : selected.values()) {
+            if (table.fork.isPresent()) {
+                throw table.fork.get();
+            }
+        }
+    }
 
-private void stage(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
-long first = head.startOf(backup);
+    private void stage(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
+        long first = head.startOf(backup);
         firstBatchOfLog = head.listing().first();
-head.checkpoint().switches().stream().filter(switched -> !switched.precedes(backup)).forEach(laterSwitches::add);
+        head.checkpoint().switches().stream()
+                .filter(switched -> !switched.precedes(backup))
+                .forEach(laterSwitches::add);
         if (end.lastBatch() <= startBatch()) {
             return;
         }
@@ -440,7 +462,7 @@ head.checkpoint().switches().stream().filter(switched -> !switched.precedes(back
             return false;
         }
         checkClock(header);
-reachSwitches(header);
+        reachSwitches(header);
         header.tables().ifPresent(this::follow);
         current = new HashMap<>(chain.tables());
         current.keySet().removeIf(name -> !scope.includes(name));
@@ -460,20 +482,33 @@ reachSwitches(header);
         if (isAfterBackup(header) && chain.knowsTables()) {
             select(header);
         }
-        if (header.isAfter(backup) && selected.values().stream().allMatch(table -> table.continuesBackup && header.isAfter(table.base))) { intactBatch = header.sequence(); hasIntactTables = !selected.isEmpty(); } return true; }
+        if (header.isAfter(backup)
+                && selected.values().stream().allMatch(table -> table.continuesBackup && header.isAfter(table.base))) {
+            intactBatch = header.sequence();
+            hasIntactTables = !selected.isEmpty();
+        }
+        return true;
+    }
 
-private void reachSwitches(Header header) {
-while (!laterSwitches.isEmpty() && laterSwitches.element().batch() <= header.sequence()) {
-TableSwitch switched = laterSwitches.remove();
-var id = new Id(switched.table(), switched.epoch());
-switches.put(id, switched);
-// The backup may have this generation too, but from before the log began to follow it.
-all.remove(id); } }
+    private void reachSwitches(Header header) {
+        while (!laterSwitches.isEmpty() && laterSwitches.element().batch() <= header.sequence()) {
+            TableSwitch switched = laterSwitches.remove();
+            var id = new Id(switched.table(), switched.epoch());
+            switches.put(id, switched);
+            // The backup may have this generation too, but from before the log began to follow it.
+            all.remove(id);
+        }
+    }
 
-/** Whether the table was switched during the backup, which has the new generation, and the batch still has the old one. */
-private boolean isSupersededInBackup(Header header, LoggedTable logged) {
-return backup.log().filter(span -> header.sequence() <= span.end().batch() + 1).isPresent()
- && backup.tables().stream().anyMatch(table -> table.name().equals(logged.name()) && table.epoch() > logged.definition().epoch()); }
+    /** Whether the table was switched during the backup, which has the new generation, and the batch still has the old one. */
+    private boolean isSupersededInBackup(Header header, LoggedTable logged) {
+        return backup.log()
+                        .filter(span -> header.sequence() <= span.end().batch() + 1)
+                        .isPresent()
+                && backup.tables().stream()
+                        .anyMatch(table -> table.name().equals(logged.name())
+                                && table.epoch() > logged.definition().epoch());
+    }
 
     /** Whether a batch's tables, users and scripts are at least as new as those of the backup. */
     private boolean isAfterBackup(Header header) {
@@ -509,8 +544,12 @@ return backup.log().filter(span -> header.sequence() <= span.end().batch() + 1).
         }
         for (LoggedTable logged : current.values()) {
             StagedTable table = staged(logged.definition());
-if (selected.get(logged.name()) != table && selected.containsKey(logged.name()) && isSupersededInBackup(header, logged)) { continue; }
-if (isBeforeEnd) {
+            if (selected.get(logged.name()) != table
+                    && selected.containsKey(logged.name())
+                    && isSupersededInBackup(header, logged)) {
+                continue;
+            }
+            if (isBeforeEnd) {
                 table.definition = logged.definition();
             }
             // A table that is first seen after the restored time existed then if it has earlier changes.
@@ -564,7 +603,10 @@ if (isBeforeEnd) {
         String lacking = "the log has the changes of table '" + name + "' only until "
                 + Instant.ofEpochMilli(table.completeUntil);
         LoggedTable last = current.get(name);
-        if (table.lacksCopy()) { throw withoutCopy(table.switched.orElseThrow()); } else if (!table.continuesBackup) { throw incomplete(lacking);
+        if (table.lacksCopy()) {
+            throw withoutCopy(table.switched.orElseThrow());
+        } else if (!table.continuesBackup) {
+            throw incomplete(lacking);
         } else if (end instanceof LogEnd.AtBatch) {
             if (last != null && previous != null && previous.behind().containsKey(name)) {
                 warnings.accept(lacking + ", because the backup could not read the later ones");
@@ -577,12 +619,16 @@ if (isBeforeEnd) {
     }
 
     private BackupException withoutCopy(TableSwitch switched) {
-return new BackupException(switched.describe() + ", and the backup had not copied it anew yet, so "
- + (hasIntactTables ? "the restore can only reach the time of that switch; " + untilOption(intactBatch) + " restores the state before" : "it cannot be restored")
- + (scope.table().isEmpty() ? ", and --table takes another table" : "")
- + ". The continuous backup or the next 'aitta backup create' makes the copy"); }
+        return new BackupException(switched.describe() + ", and the backup had not copied it anew yet, so "
+                + (hasIntactTables
+                        ? "the restore can only reach the time of that switch; " + untilOption(intactBatch)
+                                + " restores the state before"
+                        : "it cannot be restored")
+                + (scope.table().isEmpty() ? ", and --table takes another table" : "")
+                + ". The continuous backup or the next 'aitta backup create' makes the copy");
+    }
 
-private BackupException incomplete(String lacking) {
+    private BackupException incomplete(String lacking) {
         String advice = "; " + untilOption(intactBatch) + " restores the state before";
         if (corrupt != null) {
             return new Corrupt(corrupt.getMessage() + ", so " + lacking + advice);

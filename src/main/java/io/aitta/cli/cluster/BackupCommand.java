@@ -93,7 +93,7 @@ final class BackupCommand extends CommandGroup {
                         + "is stored as of one point in time. The first backup in LOCATION is full. Later ones are "
                         + "incremental: they add the changes to a log, if the cluster still keeps all of them. If a "
                         + "node fails, its partitions continue from another node. A table that a merge, a restore or an import has "
-+ "replaced is copied anew, as a backup with a number of its own.",
+                        + "replaced is copied anew, as a backup with a number of its own.",
                 "A backup counts only when all of it has been written and read back, with the earlier files that it "
                         + "needs. A backup of the whole cluster is then recorded there, for the metric of its age. Use "
                         + "--resume to continue an interrupted full backup, also within a partition. Otherwise the next "
@@ -499,10 +499,13 @@ final class BackupCommand extends CommandGroup {
     }
 
     private static String kindOf(Backup backup) {
-if (backup instanceof Manifest full && full.isTableCopy()) { return "table copy"; }
-return backup.holdsAllData() ? "whole" : "changes"; }
+        if (backup instanceof Manifest full && full.isTableCopy()) {
+            return "table copy";
+        }
+        return backup.holdsAllData() ? "whole" : "changes";
+    }
 
-private static long wholeFiles(List<PartitionFile> files) {
+    private static long wholeFiles(List<PartitionFile> files) {
         return files.stream().filter(PartitionFile::holdsAllData).count();
     }
 

@@ -25,7 +25,8 @@ import picocli.CommandLine.Option;
         name = "search",
         description = {
             "Finds the time of an accident, such as a flush, in a continuous backup.",
-            "It lists flushes, deleted ranges, dropped or replaced tables, and seconds in which about " + LogSearch.MANY_DELETES
+            "It lists flushes, deleted ranges, dropped or replaced tables, and seconds in which about "
+                    + LogSearch.MANY_DELETES
                     + " keys or more were deleted. With --key, it lists each change of that key instead. The last "
                     + "column is the time for 'restore --until' that gives the state just before. With --table, only "
                     + "that table is searched. This needs no cluster, and reads all changes of the period.",

@@ -56,7 +56,12 @@ final class BackupShowCommand extends BackupCommand.BackupFilesCommand {
         if (restorable.awaitsFullBackup()) {
             text.append("the newest changes can be restored when the next full backup is complete\n");
         }
-        restorable.awaitedCopies().forEach(table -> text.append("table " + Text.quote(table) + " was merged, restored or imported; its newest state can be restored when its copy is complete\n"));
-return text.toString();
+        restorable
+                .awaitedCopies()
+                .forEach(
+                        table -> text.append(
+                                "table " + Text.quote(table)
+                                        + " was merged, restored or imported; its newest state can be restored when its copy is complete\n"));
+        return text.toString();
     }
 }

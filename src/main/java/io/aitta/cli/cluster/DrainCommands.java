@@ -70,9 +70,14 @@ final class DrainCommands {
         String stranded =
                 response.getStrandedList().stream().map(why -> "; " + why).collect(Collectors.joining())
                         + MovesReport.spaceShortages(moves);
-        var ofNode = moves.getMigrationsList().stream().filter(migration -> migration.getFrom().equals(node)).toList();
-progress.update("node " + node + ": " + left + " replicas left" + stranded, ofNode, Math.max(0, left - MovesReport.inProgress(ofNode).size()));
-return left == 0
+        var ofNode = moves.getMigrationsList().stream()
+                .filter(migration -> migration.getFrom().equals(node))
+                .toList();
+        progress.update(
+                "node " + node + ": " + left + " replicas left" + stranded,
+                ofNode,
+                Math.max(0, left - MovesReport.inProgress(ofNode).size()));
+        return left == 0
                 ? Status.done(now)
                 : Status.pending(left + " replicas of node " + node + " are left" + stranded);
     }

@@ -55,6 +55,7 @@ record ExportedTable(AittaClient client, String name, Duration deadline) {
     }
 
     TransferFailure replaced() {
-        return new TransferFailure("table '" + name + "' was merged, restored, imported, or dropped and created again" + RedisDatabase.START_AGAIN);
+        return new TransferFailure("table '" + name + "' was merged, restored, imported, or dropped and created again"
+                + RedisDatabase.START_AGAIN);
     }
 }

@@ -1,6 +1,6 @@
 package io.aitta.api.watch;
-import com.google.protobuf.InvalidProtocolBufferException;
 
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.partition.replica.requests.PartitionAccess;
@@ -26,5 +26,11 @@ public final class PartitionReads {
         return records;
     }
 
-private static BackupRecord asReceived(BackupRecord sent) { try { return BackupRecord.parseFrom(sent.toByteArray()); } catch (InvalidProtocolBufferException e) { throw new AssertionError(e); } }
+    private static BackupRecord asReceived(BackupRecord sent) {
+        try {
+            return BackupRecord.parseFrom(sent.toByteArray());
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError(e);
+        }
+    }
 }

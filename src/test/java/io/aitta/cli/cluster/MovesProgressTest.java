@@ -1,7 +1,4 @@
 package io.aitta.cli.cluster;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.TimeUnit;
-import java.util.List;
 
 import static io.aitta.cli.cluster.CannedResponses.move;
 import static io.aitta.cli.cluster.CannedResponses.moves;
@@ -14,6 +11,9 @@ import io.aitta.proto.v1.MigrationPhase;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -92,16 +92,19 @@ class MovesProgressTest {
                 moves(IntStream.rangeClosed(1, 100)
                                 .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.MIGRATION_PHASE_WAITING, 0))
                                 .toArray(Migration.Builder[]::new))
-                        .getMigrationsList(), 0);
+                        .getMigrationsList(),
+                0);
         assertThat(shown().lines().toList()).hasSizeLessThan(24).contains("and 84 more");
     }
 
-@Test void theTimeLeftIncludesThePlannedMoves() {
-var nanos = new AtomicLong();
-var progress = new MovesProgress(new ProgressDisplay(to, false), nanos::get);
-progress.update("2 left", FIRST.getMigrationsList(), 1);
-nanos.set(TimeUnit.SECONDS.toNanos(6));
-var later = FIRST.getMigrations(1).toBuilder().setPercent(72).setReceivedBytes(8_000_000);
-progress.update("2 left", List.of(later.build()), 1);
-assertThat(shown()).endsWith("about 12s left\n"); }
+    @Test
+    void theTimeLeftIncludesThePlannedMoves() {
+        var nanos = new AtomicLong();
+        var progress = new MovesProgress(new ProgressDisplay(to, false), nanos::get);
+        progress.update("2 left", FIRST.getMigrationsList(), 1);
+        nanos.set(TimeUnit.SECONDS.toNanos(6));
+        var later = FIRST.getMigrations(1).toBuilder().setPercent(72).setReceivedBytes(8_000_000);
+        progress.update("2 left", List.of(later.build()), 1);
+        assertThat(shown()).endsWith("about 12s left\n");
+    }
 }

@@ -343,20 +343,25 @@ class RedisExportTest extends SingleNodeFixture {
         assertThat(valkey.call("KEYS", "aitta:*").toString()).isEqualTo("[]");
     }
 
-    @Test void aMergeEndsTheExportWithAdviceThatWorks() {
-var merged = createTable("merged", 2);
-merged.set("a", "1").await();
-String follow = export("--follow --table merged");
-try (var running = new RunningCommand(shell, follow)) {
-running.await("the key arrives", () -> valkey.call("GET", "a") != null);
-assertThat(shell.runLine("--timeout 60s table merge merged --yes").status()).isZero();
-assertThat(running.exit().status()).isNotZero();
-assertThat(running.exit().err()).contains("was merged", "flush the database"); }
-valkey.call("FLUSHDB");
-try (var running = new RunningCommand(shell, follow)) {
-running.await("the key arrives again", () -> valkey.call("GET", "a") != null); } }
+    @Test
+    void aMergeEndsTheExportWithAdviceThatWorks() {
+        var merged = createTable("merged", 2);
+        merged.set("a", "1").await();
+        String follow = export("--follow --table merged");
+        try (var running = new RunningCommand(shell, follow)) {
+            running.await("the key arrives", () -> valkey.call("GET", "a") != null);
+            assertThat(shell.runLine("--timeout 60s table merge merged --yes").status())
+                    .isZero();
+            assertThat(running.exit().status()).isNotZero();
+            assertThat(running.exit().err()).contains("was merged", "flush the database");
+        }
+        valkey.call("FLUSHDB");
+        try (var running = new RunningCommand(shell, follow)) {
+            running.await("the key arrives again", () -> valkey.call("GET", "a") != null);
+        }
+    }
 
-@Test
+    @Test
     void stopsWhereRedisWouldDifferSilently() {
         valkey.call("CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru");
         assertThat(shell.runLine(export("--follow")).err()).contains("may evict keys", "noeviction");

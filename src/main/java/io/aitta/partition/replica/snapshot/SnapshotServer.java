@@ -1,6 +1,4 @@
 package io.aitta.partition.replica.snapshot;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletableFuture;
 
 import static java.util.Objects.requireNonNull;
 
@@ -21,6 +19,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.Behavior;
@@ -80,9 +80,11 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record Pull(NodeId receiver, long transfer, long correlation, Position position, Consumer<Reply> replyTo)
             implements Command {}
 
-    private record RowsRead(Transfer transfer, Pull pull, ReplicaStore.@Nullable Chunk rows, @Nullable Throwable failure) implements Command {}
+    private record RowsRead(
+            Transfer transfer, Pull pull, ReplicaStore.@Nullable Chunk rows, @Nullable Throwable failure)
+            implements Command {}
 
-private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure)
+    private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable Throwable failure)
             implements Command {}
 
     /** The receiver no longer needs the snapshot. A timer sends this too, if the receiver is silent for too long. */
@@ -138,8 +140,8 @@ private record HistoryRead(Pull pull, @Nullable List<Entry> entries, @Nullable T
         @Nullable
         Pull reading;
 
-/** The last read of rows, even if its request was cancelled. Until it is done, it alone may use the snapshot. */
-CompletableFuture<?> rowsRead = CompletableFuture.completedFuture(null);
+        /** The last read of rows, even if its request was cancelled. Until it is done, it alone may use the snapshot. */
+        CompletableFuture<?> rowsRead = CompletableFuture.completedFuture(null);
         /**
          * The bytes by which the responses so far have exceeded the chunk size, and that no {@link Skipped} response
          * has made up for yet.
@@ -160,9 +162,11 @@ CompletableFuture<?> rowsRead = CompletableFuture.completedFuture(null);
                     replica.historyBytesOfSnapshot(snapshot.applyState().getAppliedIndex(), totalBytes);
         }
 
-        void closeSnapshot() { rowsRead.whenComplete((rows, failure) -> snapshot.close()); }
+        void closeSnapshot() {
+            rowsRead.whenComplete((rows, failure) -> snapshot.close());
+        }
 
-void report(boolean isComplete) {
+        void report(boolean isComplete) {
             long index = snapshot.applyState().getAppliedIndex();
             replica.onSnapshotSent(
                     receiver, new OutgoingSnapshot(id, index, totalBytes + historyBytes, sentBytes, isComplete));
@@ -200,7 +204,7 @@ void report(boolean isComplete) {
         return newReceiveBuilder()
                 .onMessage(Pull.class, this::onPull)
                 .onMessage(RowsRead.class, this::onRowsRead)
-.onMessage(HistoryRead.class, this::onHistoryRead)
+                .onMessage(HistoryRead.class, this::onHistoryRead)
                 .onMessage(Continue.class, next -> serve(openTransfer(next.transfer())))
                 .onMessage(Release.class, release -> close(release.transfer()))
                 .onSignal(PostStop.class, stop -> onPostStop())
@@ -292,7 +296,8 @@ void report(boolean isComplete) {
     /** Responds to waiting requests, as far as the bandwidth limit allows. */
     private Behavior<Command> serve(Transfer transfer) {
         while (!transfer.waiting.isEmpty()
-                && transfer.reading == null && transfer.rowsRead.isDone()
+                && transfer.reading == null
+                && transfer.rowsRead.isDone()
                 && !timers.isTimerActive(new Continue(transfer.id))) {
             var pull = transfer.waiting.remove();
             if (transfer.next == null) {
@@ -310,27 +315,39 @@ void report(boolean isComplete) {
     }
 
     private void readRows(Transfer transfer, Pull pull, byte @Nullable [] afterRow) {
-var read = CompletableFuture.supplyAsync(() -> transfer.snapshot.next(afterRow, limits.chunkBytes()), getContext().getExecutionContext());
-transfer.reading = pull;
-transfer.rowsRead = read;
-getContext().pipeToSelf(read, (rows, failure) -> new RowsRead(transfer, pull, rows, failure)); }
+        var read = CompletableFuture.supplyAsync(
+                () -> transfer.snapshot.next(afterRow, limits.chunkBytes()),
+                getContext().getExecutionContext());
+        transfer.reading = pull;
+        transfer.rowsRead = read;
+        getContext().pipeToSelf(read, (rows, failure) -> new RowsRead(transfer, pull, rows, failure));
+    }
 
-private Behavior<Command> onRowsRead(RowsRead read) {
-var transfer = read.transfer();
-if (open.get(transfer.id) != transfer) { return this; }
-if (transfer.reading != read.pull()) {
-// The receiver has named another position meanwhile.
-return serve(transfer); }
-transfer.reading = null;
-if (read.rows() != null) { sendRows(transfer, read.pull(), read.rows()); return serve(transfer); }
-Throwable failure = read.failure() instanceof CompletionException wrapper ? wrapper.getCause() : read.failure();
-if (!(failure instanceof StoreException ofStore)) { throw new IllegalStateException("reading a snapshot of " + transfer.replica.id() + " failed", failure); }
-close(transfer.id);
-read.pull().replyTo().accept(new RetryLater(reportFailure(transfer.replica, ofStore)));
-return this; }
+    private Behavior<Command> onRowsRead(RowsRead read) {
+        var transfer = read.transfer();
+        if (open.get(transfer.id) != transfer) {
+            return this;
+        }
+        if (transfer.reading != read.pull()) {
+            // The receiver has named another position meanwhile.
+            return serve(transfer);
+        }
+        transfer.reading = null;
+        if (read.rows() != null) {
+            sendRows(transfer, read.pull(), read.rows());
+            return serve(transfer);
+        }
+        Throwable failure = read.failure() instanceof CompletionException wrapper ? wrapper.getCause() : read.failure();
+        if (!(failure instanceof StoreException ofStore)) {
+            throw new IllegalStateException("reading a snapshot of " + transfer.replica.id() + " failed", failure);
+        }
+        close(transfer.id);
+        read.pull().replyTo().accept(new RetryLater(reportFailure(transfer.replica, ofStore)));
+        return this;
+    }
 
-private void sendRows(Transfer transfer, Pull pull, ReplicaStore.Chunk rows) {
-transfer.next = rows.isLast() ? null : new Position.AfterRow(transfer.replica.id(), rows.lastRow());
+    private void sendRows(Transfer transfer, Pull pull, ReplicaStore.Chunk rows) {
+        transfer.next = rows.isLast() ? null : new Position.AfterRow(transfer.replica.id(), rows.lastRow());
         var chunk = new Chunk(transfer.snapshot.applyState(), rows, transfer.totalBytes, maxWindow());
         send(transfer, pull, chunk, rows.rows().length);
     }

@@ -110,6 +110,12 @@ record LoadService(
         var response = DescribeLoadResponse.newBuilder();
         now.table(request.getTable()).map(TableInfo::message).ifPresent(response::setTable);
         now.load(request.getTable()).map(LoadService::messageOf).ifPresent(response::setLoad);
+        int ofTable = response.getTable().getOptions().getMaxValueBytes();
+        response.getLimitsBuilder()
+                .setKeyBytes(limits.maxKeyBytes(now.clusterVersion()))
+                .setValueBytes(ofTable > 0 ? Math.min(ofTable, limits.valueBytes()) : limits.valueBytes())
+                .setNameBytes(limits.valueBytes())
+                .setRequestBytes(limits.requestBytes());
         return completedFuture(response.build());
     }
 

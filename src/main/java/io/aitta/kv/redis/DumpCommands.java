@@ -18,6 +18,7 @@ import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.Strings;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
@@ -80,7 +81,7 @@ public final class DumpCommands {
             if (expiresAt != 0 && expiresAt <= keys.nowMillis()) {
                 keys.delete(key);
             } else if (value.type() == VALUE_TYPE_STRING) {
-                checkSizes(call, value.type(), value.elements().get(0));
+                checkSizes(call.table(), value.type(), value.elements().get(0));
                 keys.put(key, value.elements().get(0).get(0), expiresAt, KeyspaceEvent.RESTORE);
             } else {
                 var rows = Elements.replace(keys, key, value.type(), 0);
@@ -204,7 +205,7 @@ public final class DumpCommands {
     }
 
     private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
-        elements.forEach(element -> checkSizes(call, type, element));
+        elements.forEach(element -> checkSizes(call.table(), type, element));
         try {
             ElementCodec.load(rows, type, elements, KeyspaceEvent.RESTORE);
         } catch (IllegalArgumentException malformed) {
@@ -212,19 +213,21 @@ public final class DumpCommands {
         }
     }
 
-    private static void checkSizes(Invocation call, ValueType type, Element element) {
+    /** @throws RedisException if an element exceeds a limit of the table */
+    public static void checkSizes(TableSettings table, ValueType type, Element element) {
+        int maxEntryBytes = Invocation.maxEntryBytes(table);
         if (type == ValueType.VALUE_TYPE_STREAM
-                && Replies.bulks(element.items()).getSerializedSize() > call.maxEntryBytes() + ENTRY_ID_BYTES) {
-            throw RedisException.tooLarge("stream entry", call.maxEntryBytes());
+                && Replies.bulks(element.items()).getSerializedSize() > maxEntryBytes + ENTRY_ID_BYTES) {
+            throw RedisException.tooLarge("stream entry", maxEntryBytes);
         }
         int strings = element.items().size();
         if (type == ValueType.VALUE_TYPE_HASH && strings == 3) {
-            call.checkExpiringName(element.get(0));
+            Invocation.checkExpiringName(table, element.get(0));
             strings--;
         }
         for (int i = 0; i < strings; i++) {
             boolean isName = type == ValueType.VALUE_TYPE_HASH && i == 0;
-            int limit = isName ? call.table().getMaxNameBytes() : call.table().getMaxValueBytes();
+            int limit = isName ? table.getMaxNameBytes() : table.getMaxValueBytes();
             if (element.get(i).size() > limit) {
                 throw RedisException.tooLarge("string", limit);
             }

@@ -131,7 +131,11 @@ public final class Invocation extends Arguments {
      * into a reply, and into the request that restores it.
      */
     public int maxEntryBytes() {
-        return maxBytes() / 2;
+        return maxEntryBytes(table);
+    }
+
+    static int maxEntryBytes(TableSettings table) {
+        return KeySpace.maxBytes(table) / 2;
     }
 
     /**
@@ -202,6 +206,10 @@ public final class Invocation extends Arguments {
      * it is part of three rows, and the removal of the expired field must always fit into one operation.
      */
     public void checkExpiringName(ByteString name) {
+        checkExpiringName(table, name);
+    }
+
+    static void checkExpiringName(TableSettings table, ByteString name) {
         if (name.size() > table.getMaxKeyBytes()) {
             throw RedisException.tooLarge("name of a field with an expiry time", table.getMaxKeyBytes());
         }

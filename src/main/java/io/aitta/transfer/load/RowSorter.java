@@ -71,7 +71,11 @@ public final class RowSorter implements RowSink, AutoCloseable {
         }
     }
 
-    private void spill() {
+    /** Moves the rows that are in memory into a file. */
+    void spill() {
+        if (memoryBytes == 0) {
+            return;
+        }
         write(0, this::inMemory);
         buckets.forEach(List::clear);
         memoryBytes = 0;

@@ -25,6 +25,7 @@ public final class Checkpoint {
 
     private State state;
     private boolean hasAdvanced;
+    private boolean isFrozen;
     private long intervalNanos = Duration.ofSeconds(1).toNanos();
     private long savedNanos = System.nanoTime();
 
@@ -79,7 +80,15 @@ public final class Checkpoint {
         return state;
     }
 
+    /** Keeps the current position, because the sink will lose the rows after it unless the run is complete. */
+    public void freeze() {
+        isFrozen = true;
+    }
+
     void advance(int database, ByteString cursor, long sinkBytes, Totals totals) {
+        if (isFrozen) {
+            return;
+        }
         state = new State(state.what, database, cursor.toByteArray(), sinkBytes, totals);
         hasAdvanced = true;
     }

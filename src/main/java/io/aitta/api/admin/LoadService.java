@@ -107,7 +107,7 @@ record LoadService(
             throw TableNames.notKnownYet();
         }
         commands.check(LoadCommand.newBuilder().setTable(request.getTable()).build());
-        var response = DescribeLoadResponse.newBuilder();
+        var response = DescribeLoadResponse.newBuilder().setNowMillis(System.currentTimeMillis());
         now.table(request.getTable()).map(TableInfo::message).ifPresent(response::setTable);
         now.load(request.getTable()).map(LoadService::messageOf).ifPresent(response::setLoad);
         int ofTable = response.getTable().getOptions().getMaxValueBytes();

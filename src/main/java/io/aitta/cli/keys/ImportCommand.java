@@ -7,6 +7,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.LoadDisplay;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.text.Json;
@@ -14,6 +15,7 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
+import io.aitta.config.LocalPaths;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Table;
@@ -25,6 +27,10 @@ import io.aitta.transfer.Pump;
 import io.aitta.transfer.Pump.Failure;
 import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.RowWriter;
+import io.aitta.transfer.load.ImportSink;
+import io.aitta.transfer.load.LoadException;
+import io.aitta.transfer.load.RdbImport;
+import io.aitta.transfer.load.TableImport;
 import io.aitta.transfer.redis.Comparison;
 import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
@@ -32,31 +38,41 @@ import io.aitta.transfer.redis.RedisIndexes;
 import io.aitta.transfer.redis.RedisRows;
 import io.aitta.transfer.redis.TransferFailure;
 import java.io.BufferedInputStream;
+import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** Writes the rows of a file, or the keys of a Redis server or cluster, into tables. */
 @Command(
         name = "import",
         description = {
-            "Imports a file, as 'export' writes it, or copies a live Redis.",
+            "Imports RDB files or a file of 'export', or copies a live Redis.",
+            "An empty table is loaded as a whole, which is many times faster than writes. Its keys are sorted in "
+                    + "--temp-dir, and appear all at once. That needs the role admin for the table.",
+            "RDB files are checked before any table changes. Database 0 goes into --table, and database N into the "
+                    + "table N, which is created. Give all files of a Redis Cluster to one command.",
             "A row needs a key and a value. Their encoding is utf-8 (the default) or base64. With "
                     + "remaining_millis the key expires after that time, without it never. Keys that are not in "
                     + "the file stay as they are.",
             "FILE.import.progress records the progress, and --resume continues from there. It may write "
-                    + "a few rows again, which does no harm.",
+                    + "a few rows again, which does no harm. RDB files, and the rows for an empty table, are read again "
+                    + "from their beginning.",
             "With redis[s]://[user:password@]host[:port][/database] as FILE, it copies all types with their times "
                     + "to live. Database 0 goes into the table 'default', and database N into the table N, which is "
                     + "created. --table names another table for the URL's database, or else for database 0. The "
@@ -71,6 +87,8 @@ import picocli.CommandLine.Option;
         footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}; with --detach {\"tables\"}; "
                 + "with --verify {\"keys\",\"different\",\"changing\"}",
         footer = {
+            "  aitta import dump.rdb",
+            "  aitta -t shop import shard-1.rdb shard-2.rdb --temp-dir /mnt/scratch",
             "  aitta import backup.jsonl",
             "  aitta -t users import users.csv --on-error skip",
             "  aitta import backup.jsonl --resume",
@@ -83,6 +101,9 @@ import picocli.CommandLine.Option;
         })
 final class ImportCommand extends CliCommand {
     private static final String IMPORT_AGAIN = "flush the tables, and start again without --resume";
+
+    /** About how much larger keys are in a text file, or in the memory of Redis, than on disk. */
+    private static final int COMPRESSION = 3;
 
     @Mixin
     private TransferMixin transfer;
@@ -122,6 +143,20 @@ final class ImportCommand extends CliCommand {
             description = "Where to record the progress (default for Redis: HOST-PORT.import.progress).")
     private @Nullable Path progressFile;
 
+    @Parameters(index = "1..*", paramLabel = "MORE", description = "Further RDB files.")
+    private List<String> moreFiles = new ArrayList<>();
+
+    @Option(
+            names = "--temp-dir",
+            paramLabel = "DIR",
+            description = "Where the keys are sorted, which takes about the size of their RDB file (default: /tmp).")
+    private Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
+
+    @Option(
+            names = "--as-writes",
+            description = "Use ordinary writes even for an empty table, so that its watchers see each key.")
+    private boolean asWrites;
+
     private int worst = ExitStatus.DONE;
 
     @Override
@@ -134,11 +169,30 @@ final class ImportCommand extends CliCommand {
         if (detach && (follows() || !transfer.isRedis())) {
             throw CommandException.badInput("--detach needs a redis:// or rediss:// URL, and no --follow or --finish");
         }
-        if (transfer.isRedis()) {
-            return new FromRedis().run();
+        if (!moreFiles.isEmpty() && !transfer.isRdb()) {
+            throw CommandException.badInput("only RDB files can be imported together");
         }
+        if (asWrites && follows()) {
+            throw CommandException.badInput("--as-writes cannot be combined with --follow or --finish");
+        }
+        if (!Files.isDirectory(temporary)) {
+            throw CommandException.badInput("--temp-dir " + Text.quote(temporary.toString()) + " is no directory");
+        }
+        try {
+            return transfer.isRedis() ? new FromRedis().run() : fromFiles(resume);
+        } catch (TableImport.BadInput e) {
+            throw CommandException.badInput(e.getMessage());
+        } catch (LoadException e) {
+            throw CommandException.rejected(e.getMessage());
+        }
+    }
+
+    private int fromFiles(boolean resume) {
         if (follows()) {
             throw CommandException.badInput("--follow and --finish need a redis:// or rediss:// URL, not a file");
+        }
+        if (transfer.isRdb()) {
+            return fromRdb();
         }
         RowFormat format = transfer.format();
         try (InputStream in = open()) {
@@ -152,14 +206,80 @@ final class ImportCommand extends CliCommand {
         return follow || finish;
     }
 
+    /** @param bytes about the size of the input after compression; 0 if unknown */
+    private TableImport tables(IntFunction<String> names, long bytes) {
+        boolean skips = onError == null ? transfer.isRedis() : onError.equals("skip");
+        var options = new TableImport.Options(
+                temporary,
+                asWrites,
+                ifAbsent,
+                skips,
+                transfer.resume(),
+                settings().timeout());
+        return new TableImport(
+                client(), names, bytes, options, new ImportDisplay(new LoadDisplay(progress, this::warn)));
+    }
+
+    private String tableOfFile(int database) {
+        return database == 0 ? settings().table() : Integer.toString(database);
+    }
+
+    @SuppressWarnings("try")
+    private int fromRdb() {
+        var files = Stream.concat(Stream.of(transfer.name()).skip(transfer.isPipe() ? 1 : 0), moreFiles.stream())
+                .map(ImportCommand::readable)
+                .toList();
+        long bytes = files.stream().mapToLong(file -> file.toFile().length()).sum();
+        progress.start();
+        try (var tables = tables(this::tableOfFile, bytes);
+                var interrupts = InterruptHandler.onCtrlC(tables::stop)) {
+            var rdb = new RdbImport(tables, transfer.isPipe() ? 0 : bytes, transfer.skipsIndexes());
+            if (transfer.isPipe()) {
+                rdb.read(transfer.name(), stdin());
+            }
+            for (Path file : files) {
+                try (var in = new FileInputStream(file.toFile())) {
+                    rdb.read(file.toString(), in);
+                }
+            }
+            boolean canResume = !transfer.isPipe() && Files.isRegularFile(transfer.path());
+            var result = rdb.commit(canResume ? Optional.of(progressFile(transfer.path())) : Optional.empty());
+            progress.finish(result.rows(), rdb.readBytes());
+            return report(result, "keys");
+        } catch (IOException | UncheckedIOException e) {
+            throw CommandException.rejected(e.getMessage());
+        }
+    }
+
+    private static Path readable(String name) {
+        Path path = LocalPaths.of(name);
+        if (!Files.isReadable(path) || Files.isDirectory(path)) {
+            throw CommandException.badInput("there is no file " + Text.quote(name) + " that can be read");
+        }
+        return path;
+    }
+
+    @SuppressWarnings("try")
+    private <O> boolean runPump(Pump<O> pump, Pump.Source<O> source, TableImport tables, ImportSink<O> sink)
+            throws IOException {
+        try (tables;
+                var interrupts = InterruptHandler.onCtrlC(() -> {
+                    pump.stop();
+                    tables.stop();
+                })) {
+            return pump.run(source);
+        } finally {
+            if (sink.hasUncommittedRows()) {
+                warn("an empty table gets its keys only at the end of an import, so they must all be read again");
+            }
+        }
+    }
+
     private InputStream open() throws IOException {
         if (transfer.isPipe()) {
             return stdin();
         }
-        Path path = transfer.path();
-        if (!Files.isReadable(path) || Files.isDirectory(path)) {
-            throw CommandException.badInput("there is no file " + Text.quote(transfer.name()) + " that can be read");
-        }
+        Path path = readable(transfer.name());
         if (Files.exists(ExportFile.sidecarOf(path))) {
             throw CommandException.badInput(
                     Text.quote(ExportFile.sidecarOf(path).toString())
@@ -168,9 +288,8 @@ final class ImportCommand extends CliCommand {
         return Files.newInputStream(path);
     }
 
-    @SuppressWarnings("try")
     private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
-        var writer = new RowWriter(table(), ifAbsent, resume);
+
         progress.start();
         var checkpoint = transfer.isPipe()
                 ? Checkpoint.none()
@@ -180,8 +299,10 @@ final class ImportCommand extends CliCommand {
                         resume);
         long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
         var read = new CountingInputStream(in);
+        var tables = tables(this::tableOfFile, size / COMPRESSION);
+        var sink = new ImportSink<FileRows.Line>(tables, line -> 0, false, checkpoint);
         var pump = new Pump<FileRows.Line>(
-                writer,
+                sink,
                 checkpoint,
                 this::skipsLine,
                 totals -> progress.update(totals.rows(), read.getCount(), read.getCount(), size));
@@ -190,11 +311,12 @@ final class ImportCommand extends CliCommand {
             warn(before.failed() + " rows were skipped before the import was resumed");
             worst = ExitStatus.BAD_INPUT;
         }
-        try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
-            boolean complete = pump.run(new FileRows(new BufferedInputStream(read, 1 << 16), format));
-            long rows = checkpoint.state().totals().rows();
+        try {
+            boolean complete =
+                    runPump(pump, new FileRows(new BufferedInputStream(read, 1 << 16), format), tables, sink);
+            long rows = (complete ? pump.totals() : checkpoint.state().totals()).rows();
             progress.finish(rows, read.getCount());
-            return report(new ImportResult(rows, pump.totals().minus(before), complete), "rows");
+            return report(new ImportResult(rows, sink.corrected(pump.totals()).minus(before), complete), "rows");
         } catch (OutcomeUnknown interrupted) {
             throw transfer.isPipe()
                     ? interrupted
@@ -216,6 +338,7 @@ final class ImportCommand extends CliCommand {
     }
 
     private int report(ImportResult result, String unit) {
+        worst = Math.max(worst, result.failed() > 0 ? ExitStatus.BAD_INPUT : ExitStatus.DONE);
         if (!result.complete()) {
             warn(transfer.stoppedAfter(result.rows()) + (follows() ? ", and --finish ends the import" : ""));
             worst = Math.max(worst, result.failed() > 0 ? worst : ExitStatus.REJECTED_OR_UNAVAILABLE);
@@ -250,7 +373,7 @@ final class ImportCommand extends CliCommand {
                     return detach();
                 }
                 var result = follows() ? follow() : copy();
-                worst = result.failed() > 0 ? ExitStatus.BAD_INPUT : worst;
+
                 return report(result, follows() ? "keys and changes" : "keys");
             } catch (TransferFailure e) {
                 throw CommandException.rejected(e.getMessage());
@@ -266,29 +389,24 @@ final class ImportCommand extends CliCommand {
             }
         }
 
-        @SuppressWarnings("try")
         private ImportResult copy() throws IOException {
-            var writers = new HashMap<Integer, RowWriter>();
-            Pump.Sink<RedisRows.Key> tables = (key, row) -> writers.computeIfAbsent(
-                            key.database(),
-                            database -> new RowWriter(open(tableOf(database)), ifAbsent, transfer.resume()))
-                    .write(key, row);
             try (var source = new RedisRows(address)) {
                 source.caveat().ifPresent(this::warn);
                 requireNoIndexes();
                 String into = tableOf(address.database().orElse(0)) + " of cluster "
                         + TransferMixin.topologyOf(ImportCommand.this).getClusterId();
+                var checkpoint = source.checkpoint(file, into, transfer.resume());
+                var tables = tables(this::tableOf, source.memoryBytes() / COMPRESSION);
+                var sink = new ImportSink<>(tables, RedisRows.Key::database, true, checkpoint);
                 var pump = new Pump<RedisRows.Key>(
-                        tables,
-                        source.checkpoint(file, into, transfer.resume()),
+                        sink,
+                        checkpoint,
                         this::skipsKey,
                         totals -> progressed(totals.rows(), totals.bytes(), source.totalKeys()));
-                try (var interrupts = InterruptHandler.onCtrlC(pump::stop)) {
-                    boolean complete = pump.run(source);
-                    var totals = pump.totals();
-                    progress.finish(totals.rows(), totals.bytes());
-                    return new ImportResult(totals.rows(), totals, complete);
-                }
+                boolean complete = runPump(pump, source, tables, sink);
+                var totals = sink.corrected(pump.totals());
+                progress.finish(totals.rows(), totals.bytes());
+                return new ImportResult(totals.rows(), totals, complete);
             }
         }
 

@@ -25,6 +25,7 @@ final class TransferMixin {
     private static final String PIPE = "-";
 
     @Parameters(
+            index = "0",
             paramLabel = "FILE",
             description = "The file, or the URL of Redis. - is a pipe: standard output or input.")
     private String file;

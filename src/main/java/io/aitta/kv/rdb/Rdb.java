@@ -102,7 +102,7 @@ public record Rdb(ValueType type, List<Element> elements) {
             default ->
                 throw new IllegalArgumentException(
                         "RDB type " + encoding + " is not supported. Aitta knows the types of " + NEWEST_SERVERS
-                                + "; delete the key, or copy with 'aitta import' without --follow");
+                                + "; delete the key, or copy with 'aitta import redis://HOST' without --follow");
         };
     }
 

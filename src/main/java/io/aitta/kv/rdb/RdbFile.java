@@ -3,6 +3,7 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import com.google.protobuf.UnsafeByteOperations;
 import java.io.DataInput;
 import java.io.IOException;
@@ -12,6 +13,8 @@ import java.io.UncheckedIOException;
 public final class RdbFile {
     /** The file begins with "REDIS" and four digits, or with "VALKEY" and three digits. */
     private static final int HEADER_BYTES = 9;
+
+    private static final int SHOWN_KEY_BYTES = 256;
 
     /** The error message for a library of Redis Functions, which Aitta cannot import. */
     public static final String NO_FUNCTIONS = "functions are not supported; turn them into scripts";
@@ -45,6 +48,15 @@ public final class RdbFile {
          * library of functions. The key is empty for a library.
          */
         void unsupported(int database, ByteString key, String problem);
+
+        /** Is called before the value of each key is read, so that a failure can be attributed to it. */
+        default void beginKey(int database, ByteString key) {}
+
+        /** Hears that the reader has skipped data of a module that belongs to no key, such as the definitions of search indexes. */
+        default void moduleData(String typeName) {}
+
+        /** Receives the checksum of a complete snapshot, even if Redis has left it out. */
+        default void end(long checksum) {}
     }
 
     private final RdbInput in;
@@ -52,9 +64,10 @@ public final class RdbFile {
     private int database;
     private int streamDatabase;
     private long expiresAtMillis;
+    private long checksum;
 
     private RdbFile(DataInput file, Visitor visitor) {
-        in = new RdbInput((position, count) -> take(file, count), Long.MAX_VALUE / 2, bytes -> {});
+        in = new RdbInput((position, count) -> take(file, count));
         this.visitor = visitor;
     }
 
@@ -72,14 +85,22 @@ public final class RdbFile {
         }
     }
 
-    private static ByteString take(DataInput file, int count) {
+    /** Names a key in a message. */
+    public static String describe(int database, ByteString key) {
+        String shown = TextFormat.escapeBytes(key.substring(0, Math.min(key.size(), SHOWN_KEY_BYTES)));
+        return "database " + database + ", key '" + shown + (key.size() > SHOWN_KEY_BYTES ? "...'" : "'");
+    }
+
+    private ByteString take(DataInput file, int count) {
         var bytes = new byte[count];
         try {
             file.readFully(bytes);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return UnsafeByteOperations.unsafeWrap(bytes);
+        var taken = UnsafeByteOperations.unsafeWrap(bytes);
+        checksum = Crc64.update(checksum, taken);
+        return taken;
     }
 
     private int readAll() {
@@ -88,21 +109,18 @@ public final class RdbFile {
         for (int code = in.unsignedByte(); code != RdbInput.END; code = in.unsignedByte()) {
             switch (code) {
                 case DATABASE -> database = (int) in.length();
-                case EXPIRY -> expiresAtMillis = in.littleEndian(Long.BYTES);
+                case EXPIRY -> expiresAtMillis = Math.max(1, in.littleEndian(Long.BYTES));
                 case PROPERTY -> readProperty(in.string(), in.string());
                 case FREQUENCY -> in.unsignedByte();
                 case IDLE_TIME -> skipNumbers(1);
                 case DATABASE_SIZES -> skipNumbers(2);
                 case SLOT_SIZES -> skipNumbers(3);
-                case MODULE_METADATA -> {
-                    skipNumbers(1);
-                    skipModuleData();
-                }
+                case MODULE_METADATA -> readModuleMetadata();
                 case KEY_METADATA_OR_SLOT_IMPORT -> {
                     checkArgument(
                             header.startsWith("VALKEY"),
                             "a module has attached metadata to a key in database %s; flush the tables, and import"
-                                    + " without --follow",
+                                    + " from the running server without --follow",
                             database);
                     in.string(); // the name of the job, which ranges of slots follow
                     skipNumbers(2 * (int) in.length());
@@ -114,8 +132,25 @@ public final class RdbFile {
                 default -> readKey(code, in.string());
             }
         }
-        in.take(Long.BYTES); // a checksum, which Redis can be configured to leave out
+        readChecksum();
         return streamDatabase;
+    }
+
+    /** Redis writes 0 with {@code rdbchecksum no}. */
+    private void readChecksum() {
+        long computed = checksum;
+        long stored = in.littleEndian(Long.BYTES);
+        checkArgument(stored == 0 || stored == computed, "its checksum is wrong, so it is corrupt");
+        visitor.end(computed);
+    }
+
+    /** A module that has nothing to save may still write a count of 0. */
+    private void readModuleMetadata() {
+        long moduleId = in.length();
+        skipNumbers(2); // whether the data precedes or follows the keys
+        if (skipModuleData()) {
+            visitor.moduleData(RdbJson.nameOf(moduleId));
+        }
     }
 
     private void readProperty(ByteString name, ByteString value) {
@@ -125,6 +160,7 @@ public final class RdbFile {
     }
 
     private void readKey(int encoding, ByteString key) {
+        visitor.beginKey(database, key);
         boolean isOfModule = encoding == RdbJson.MODULE_VALUE;
         long moduleId = isOfModule ? in.length() : 0;
         if (isOfModule && !RdbJson.canRead(moduleId)) {
@@ -135,24 +171,26 @@ public final class RdbFile {
                 var value = isOfModule ? Rdb.document(in, moduleId) : Rdb.read(in, encoding);
                 visitor.key(database, key, expiresAtMillis, value);
             } catch (IllegalArgumentException e) {
-                throw new IllegalArgumentException(
-                        "database " + database + ", key '" + key.toStringUtf8() + "': " + e.getMessage(), e);
+                throw new IllegalArgumentException(describe(database, key) + ": " + e.getMessage(), e);
             }
         }
         expiresAtMillis = 0;
     }
 
-    /** Skips the items after a module's id, which each begin with a type code. Code 0 ends the data. */
-    private void skipModuleData() {
+    /** Skips the items after a module's id, which each begin with a type code. Returns whether any is not the integer 0. */
+    private boolean skipModuleData() {
+        boolean hasData = false;
         for (int kind = (int) in.length(); kind != 0; kind = (int) in.length()) {
+            hasData |= kind > 2;
             switch (kind) {
-                case 1, 2 -> skipNumbers(1);
+                case 1, 2 -> hasData |= in.length() != 0;
                 case 3 -> in.take(Float.BYTES);
                 case 4 -> in.take(Double.BYTES);
                 case 5 -> in.string();
                 default -> throw new IllegalArgumentException("the data of a module is corrupt");
             }
         }
+        return hasData;
     }
 
     private void skipNumbers(int count) {

@@ -3,8 +3,11 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.BigEndian;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
@@ -21,7 +24,13 @@ final class RdbInput {
     private static final int ZIPLIST_HEADER = 10;
     private static final int ITEM_OVERHEAD = 32;
 
+    /** No cluster accepts a value of this size. */
+    private static final int MAX_STRING_BYTES_IN_FILE = SizeLimits.MAX_REQUEST / 4 + (1 << 20);
+
+    private static final int SKIPPED_BLOCK_BYTES = 1 << 20;
+
     private final Source source;
+    private final int maxStringBytes;
     private long position;
     private final LongConsumer memory;
     private long budget;
@@ -37,11 +46,18 @@ final class RdbInput {
                     checkArgument(count <= bytes.size() - position, "the payload is truncated");
                     return bytes.substring((int) position, (int) position + count);
                 },
+                Integer.MAX_VALUE,
                 budget,
                 memory);
     }
 
-    RdbInput(Source source, long budget, LongConsumer memory) {
+    /** Reads a file, which may have strings that exceed the heap: see {@link #skipString}. */
+    RdbInput(Source file) {
+        this(file, MAX_STRING_BYTES_IN_FILE, Long.MAX_VALUE / 2, bytes -> {});
+    }
+
+    private RdbInput(Source source, int maxStringBytes, long budget, LongConsumer memory) {
+        this.maxStringBytes = maxStringBytes;
         this.source = source;
         this.budget = budget;
         this.memory = memory;
@@ -49,7 +65,12 @@ final class RdbInput {
 
     /** Returns a reader for a container, such as a listpack, that was read from this input as a string. */
     RdbInput nested(ByteString container) {
+        checkArgument(!isSkipped(container), "a packed part of %s bytes is too large", container.size());
         return new RdbInput(container, budget + container.size(), bytes -> {});
+    }
+
+    boolean isSkipped(ByteString string) {
+        return string.size() > maxStringBytes;
     }
 
     /**
@@ -122,8 +143,23 @@ final class RdbInput {
                 switch (first) {
                     case 0xc0, 0xc1, 0xc2 -> decimal(littleEndian(1 << first - 0xc0));
                     case 0xc3 -> decompress(length(), length());
-                    default -> take(length(first));
+                    default -> plainString(length(first));
                 });
+    }
+
+    private ByteString plainString(long size) {
+        return size > maxStringBytes ? skipString(size, size) : take(size);
+    }
+
+    /** Skips a string that exceeds every limit. Returns zeros that take no memory, so that the caller rejects the key by their size. */
+    private ByteString skipString(long storedBytes, long size) {
+        for (long left = storedBytes; left > 0; left -= SKIPPED_BLOCK_BYTES) {
+            take(Math.min(left, SKIPPED_BLOCK_BYTES));
+        }
+        int shown = (int) Math.min(size, Integer.MAX_VALUE / 2);
+        var zeros = ByteString.copyFrom(new byte[SKIPPED_BLOCK_BYTES]);
+        return ByteString.copyFrom(Collections.nCopies(shown / SKIPPED_BLOCK_BYTES + 1, zeros))
+                .substring(0, shown);
     }
 
     ByteString score() {
@@ -135,19 +171,26 @@ final class RdbInput {
         if (size < 0 || size > budget) {
             throw new Rdb.TooLarge();
         }
-        var in = nested(take(compressed));
+        if (size > maxStringBytes) {
+            return skipString(compressed, size);
+        }
+        String corrupt = "a compressed string is corrupt";
+        checkArgument(compressed <= maxStringBytes, corrupt);
+        byte[] in = take(compressed).toByteArray();
         var out = new byte[(int) size];
-        for (int at = 0; at < out.length; ) {
-            int control = in.unsignedByte();
+        for (int at = 0, from = 0; at < out.length; ) {
+            checkArgument(from < in.length, corrupt);
+            int control = in[from++] & 0xff;
             int code = control >> 5;
-            int count = code == 0 ? control + 1 : code + 2 + (code == 7 ? in.unsignedByte() : 0);
-            int distance = code == 0 ? 0 : ((control & 0x1f) << 8 | in.unsignedByte()) + 1;
-            checkArgument(distance <= at && count <= out.length - at, "a compressed string is corrupt");
+            checkArgument(in.length - from >= (code == 0 ? control + 1 : code == 7 ? 2 : 1), corrupt);
+            int count = code == 0 ? control + 1 : code + 2 + (code == 7 ? in[from++] & 0xff : 0);
+            int distance = code == 0 ? 0 : ((control & 0x1f) << 8 | in[from++] & 0xff) + 1;
+            checkArgument(distance <= at && count <= out.length - at, corrupt);
             for (int end = at + count; at < end; at++) {
-                out[at] = code == 0 ? (byte) in.unsignedByte() : out[at - distance];
+                out[at] = code == 0 ? in[from++] : out[at - distance];
             }
         }
-        return ByteString.copyFrom(out);
+        return UnsafeByteOperations.unsafeWrap(out);
     }
 
     List<ByteString> intset() {

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamWriteFeature;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
+import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -14,6 +15,7 @@ import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 
 /**
@@ -51,10 +53,17 @@ final class RdbJson {
         return moduleId == TEXT || moduleId == CBOR;
     }
 
+    /** The name of the data type in a module's id: nine characters of URL-safe Base64. */
+    static String nameOf(long moduleId) {
+        return Base64.getUrlEncoder()
+                .encodeToString(Longs.toByteArray(moduleId))
+                .substring(0, 9);
+    }
+
     /** Says why a module's value cannot be read. */
     static String problem(long moduleId) {
         return moduleId >>> VERSION_BITS == MODULE_NAME >>> VERSION_BITS
-                ? "this version of RedisJSON's encoding is not supported; copy with 'aitta import' without --follow"
+                ? "this version of RedisJSON's encoding is not supported; copy with 'aitta import redis://HOST' without --follow"
                 : "types of modules other than JSON are not supported";
     }
 
@@ -64,7 +73,7 @@ final class RdbJson {
         checkArgument(in.length() == STRING_ITEM, "a JSON document is corrupt");
         var stored = in.string();
         checkArgument(in.length() == END_ITEM, "a JSON document is corrupt");
-        return moduleId == TEXT ? stored : textOf(stored, in);
+        return moduleId == TEXT || in.isSkipped(stored) ? stored : textOf(stored, in);
     }
 
     /** Writes the encoding that every Redis 8 reads. */

@@ -1,5 +1,8 @@
 package io.aitta.transfer.load;
 
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Iterators;
+import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.DetachedWrites;
 import io.aitta.kv.redis.DumpCommands;
@@ -11,6 +14,9 @@ import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.KeyLimits;
 import io.aitta.transfer.Row;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -29,6 +35,12 @@ public final class KeyLoad implements AutoCloseable {
 
     /** Each partition that is being loaded has three buffers of this fraction of the memory. */
     private static final int BUFFER_DIVISOR = 16;
+
+    /**
+     * Parts are sorted in fragments of this size, and a shorter one ends a part. A merge holds a row of each file, and 1 TB makes up to
+     * 190 files, so whole values of 16 MiB would not fit into the heap.
+     */
+    private static final int FRAGMENT_BYTES = 16 << 10;
 
     /** Hears of the keys that {@link #rows} leaves out. Is called by several threads at once, and may throw to end the load. */
     @FunctionalInterface
@@ -78,11 +90,15 @@ public final class KeyLoad implements AutoCloseable {
             byte[] part = new KeyPart(
                             row.type(), row.offset(), expiresAtMillis, problem.isEmpty() ? row.elements() : List.of())
                     .encode();
-            synchronized (this) {
-                parts.put(RowLayout.value(row.key()), part);
-            }
+            put(RowLayout.value(row.key()), part);
         }
         return problem;
+    }
+
+    private synchronized void put(byte[] rowKey, byte[] part) {
+        for (int at = 0; at <= part.length; at += FRAGMENT_BYTES) {
+            parts.put(rowKey, Arrays.copyOfRange(part, at, Math.min(part.length, at + FRAGMENT_BYTES)));
+        }
     }
 
     /** The problem that {@link #add} would return. */
@@ -116,6 +132,27 @@ public final class KeyLoad implements AutoCloseable {
         }
     }
 
+    /** Roughly the disk space that the keys will take in one replica. */
+    public synchronized long estimatedBytes() {
+        return parts.compressedBytes();
+    }
+
+    /** The encoded {@link KeyPart}s of a bucket, under the row keys of their keys. */
+    Iterator<RowSorter.Row> partsOf(int bucket) {
+        var fragments = parts.read(bucket);
+        return Iterators.transform(
+                fragments, first -> first.content().length < FRAGMENT_BYTES ? first : join(first, fragments));
+    }
+
+    private static RowSorter.Row join(RowSorter.Row first, Iterator<RowSorter.Row> rest) {
+        var fragments = new ArrayList<byte[]>();
+        fragments.add(first.content());
+        while (Iterables.getLast(fragments).length == FRAGMENT_BYTES) {
+            fragments.add(rest.next().content());
+        }
+        return new RowSorter.Row(first.key(), Bytes.concat(fragments.toArray(byte[][]::new)));
+    }
+
     /** Moves the keys so far out of the heap, for a caller that goes on with another table. */
     public synchronized void releaseMemory() {
         parts.spill();
@@ -134,7 +171,7 @@ public final class KeyLoad implements AutoCloseable {
                 try (var rows = new BucketRows(bucket, directory, memoryBytes / BUFFER_DIVISOR, sink);
                         var scratch = new ScratchRows(directory, memoryBytes / BUFFER_DIVISOR)) {
                     var builder = new KeyBuilder(writes, scratch, nowMillis, omissions, rows);
-                    for (var sorted = parts.read(bucket); sorted.hasNext(); ) {
+                    for (var sorted = partsOf(bucket); sorted.hasNext(); ) {
                         var part = sorted.next();
                         builder.add(RowLayout.keyIn(part.key()), KeyPart.decode(part.content()));
                     }

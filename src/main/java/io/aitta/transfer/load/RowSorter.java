@@ -105,6 +105,14 @@ public final class RowSorter implements RowSink, AutoCloseable {
         }
     }
 
+    /** About the size of all rows after compression. */
+    long compressedBytes() {
+        return memoryBytes / 2
+                + files.stream()
+                        .mapToLong(file -> file.bucketStarts[KeyHash.BUCKETS])
+                        .sum();
+    }
+
     /** The rows of a bucket, in order. Only one thread at a time may read each bucket. */
     public Iterator<Row> read(int bucket) {
         return merge(Stream.concat(files.stream().map(file -> file.read(bucket)), Stream.of(inMemory(bucket)))

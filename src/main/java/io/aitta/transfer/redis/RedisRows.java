@@ -1,6 +1,7 @@
 package io.aitta.transfer.redis;
 
 import com.google.common.base.Throwables;
+import com.google.common.primitives.Longs;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
 import io.aitta.transfer.Checkpoint;
@@ -61,6 +62,19 @@ public final class RedisRows implements Pump.Source<RedisRows.Key>, AutoCloseabl
                     .filter(status -> !status.equals("up"))
                     .map(down -> address + " is a replica that is not connected to its primary, so its keys may be"
                             + " outdated or incomplete; import from the primary, unless that is lost");
+        } catch (JedisException e) {
+            throw failure(e);
+        }
+    }
+
+    /** The memory that Redis uses for the keys to import; 0 if that is unknown. */
+    public long memoryBytes() throws IOException {
+        try {
+            return address.database().isPresent()
+                    ? 0
+                    : redis.info("memory", "used_memory_dataset")
+                            .map(Longs::tryParse)
+                            .orElse(0L);
         } catch (JedisException e) {
             throw failure(e);
         }

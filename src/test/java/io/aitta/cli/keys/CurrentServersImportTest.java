@@ -130,6 +130,14 @@ class CurrentServersImportTest extends SingleNodeFixture {
         assertThat(imported.status()).as(imported.err()).isZero();
         assertThat(content(copy)).as("imported").isEqualTo(expected);
 
+        succeed("SAVE");
+        Path dump = Path.of(strings(redis.call("CONFIG", "GET", "dir")).get(1), "dump.rdb");
+        for (String path : List.of("", " --as-writes")) {
+            copy.call("FLUSHDB");
+            shell.runLine("import " + dump + path).prints("imported " + expected.size() + " keys\n");
+            assertThat(content(copy)).as("from RDB" + path).isEqualTo(expected);
+        }
+
         Path file = directory.resolve("export.jsonl");
         for (String line : List.of("export " + file, "flush --yes", "import " + file)) {
             assertThat(shell.runLine(line).status()).as(line).isZero();

@@ -78,7 +78,8 @@ class EveryTypeTest extends SingleNodeFixture {
         for (String format : new String[] {"csv", "jsonl"}) {
             createTable(format, 2);
             run("-t source export " + directory.resolve("all." + format));
-            run("-t " + format + " import " + directory.resolve("all." + format));
+            run("-t " + format + (format.equals("csv") ? " import --as-writes " : " import ")
+                    + directory.resolve("all." + format));
             assertThat(content(format)).isEqualTo(source.content());
             assertThat(run("-t " + format + " redis hpexpiretime large-hash fields 2 7 8"))
                     .containsSubsequence("9000000000001", "-1");
@@ -89,6 +90,9 @@ class EveryTypeTest extends SingleNodeFixture {
                 rows.stream().flatMap(row -> Stream.of(row, row)).toList());
         run("-t jsonl import " + twice);
         assertThat(content("jsonl")).isEqualTo(source.content());
+        run("-t jsonl flush --yes");
+        run("-t jsonl import " + twice);
+        assertThat(content("jsonl")).as("loaded").isEqualTo(source.content());
 
         run("redis sadd large-set mine");
         run("import --if-absent " + directory.resolve("all.jsonl"));

@@ -84,7 +84,8 @@ class JsonTransferTest extends SingleNodeFixture {
         for (String format : List.of("csv", "jsonl")) {
             createTable(format, 1);
             run("export " + directory.resolve("all." + format));
-            run("-t " + format + " import " + directory.resolve("all." + format));
+            run("-t " + format + (format.equals("csv") ? " import --as-writes " : " import ")
+                    + directory.resolve("all." + format));
         }
 
         for (String table : List.of("first", "second", "csv", "jsonl")) {

@@ -22,6 +22,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Moves data between a real Redis and Aitta. */
 @Tag("slow")
@@ -105,7 +107,7 @@ class RedisImportTest extends SingleNodeFixture {
                 return request;
             });
             new Shell(proxy.endpoints())
-                    .runLine(importOf("redis://127.0.0.1:" + port))
+                    .runLine(importOf("redis://127.0.0.1:" + port) + " --as-writes")
                     .fails(3, "--resume continues from here\n");
         }
         assertThat(copy.run("GETDEL early")).isEqualTo("1");
@@ -124,15 +126,16 @@ class RedisImportTest extends SingleNodeFixture {
         assertThat(shell.runLine(importOf("redis://127.0.0.1:" + port)).err()).contains("outdated or incomplete");
     }
 
-    @Test
-    void keysThatDoNotFitAreReportedAndAllOthersCopied() {
+    @ParameterizedTest
+    @ValueSource(strings = {"", " --as-writes"})
+    void keysThatDoNotFitAreReportedAndAllOthersCopied(String path) {
         redis.jedis().eval("for i = 1, 2500 do redis.call('set', i, i) end");
         redis.jedis().set("", "empty key");
         redis.run("SETRANGE huge 17000000 x");
         redis.run("RPUSH wide a " + "x".repeat(17_000_000) + " b");
         redis.run("RPUSH wider " + "x".repeat(70_000_000));
 
-        var result = shell.runLine(importOf("redis://127.0.0.1:" + port) + " --progress --timeout 60s");
+        var result = shell.runLine(importOf("redis://127.0.0.1:" + port) + " --progress --timeout 60s" + path);
 
         result.prints(2, "imported 2500 keys, failed 4\n");
         assertThat(result.err()).contains("key ''", "key 'huge'", "key 'wide'", "key 'wider'", "2,504 rows");

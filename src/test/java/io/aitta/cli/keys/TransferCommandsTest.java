@@ -154,7 +154,7 @@ class TransferCommandsTest extends SingleNodeFixture {
     @Test
     void anImportIsNotResumedWithOtherRowsOrIntoAnotherTableOfTheSameName() throws Exception {
         Path file = dir.resolve("rows.csv");
-        String command = "-t t import " + file;
+        String command = "-t t import --as-writes " + file;
         createTable("t", 1);
         Files.writeString(file, "key,value\na,1\nb,2\ninvalid\n");
         assertThat(shell.runLine(command).status()).isEqualTo(2);
@@ -251,12 +251,13 @@ class TransferCommandsTest extends SingleNodeFixture {
         assertThat(rows).allMatch(row -> row.remainingMillis().isPresent() == change.startsWith("EXPIRE"));
     }
 
-    @Test
-    void aRowThatTheClusterRejectsIsNamedByFileAndLine() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"", " --as-writes"})
+    void aRowThatTheClusterRejectsIsNamedByFileAndLine(String path) throws Exception {
         createTable("t", 1);
         Path file = Files.writeString(dir.resolve("rows.csv"), "key,value\na," + "x".repeat(101) + "\n");
         alterTable("t", TableOptions.newBuilder().setMaxValueBytes(100));
-        var result = shell.run("-t", "t", "import", file.toString());
+        var result = shell.runLine("-t t import " + file + path);
         assertThat(result.err()).containsSubsequence(file + ":2: ", " (VALUE_TOO_LARGE)\n");
         assertThat(result.status()).isEqualTo(2);
         alterTable("t", TableOptions.newBuilder().setMaxValueBytes(200));

@@ -134,8 +134,8 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
             for (var service : List.of(
                     KvGrpc.getServiceDescriptor(),
                     AdminGrpc.getServiceDescriptor(),
-                    LoadsGrpc.getServiceDescriptor(),
-                    BackupGrpc.getServiceDescriptor())) {
+                    BackupGrpc.getServiceDescriptor(),
+                    LoadsGrpc.getServiceDescriptor())) {
                 var definition = ServerServiceDefinition.builder(service);
                 for (var method : service.getMethods()) {
                     definition.addMethod(untyped(method), handler(port, untyped(method)));

@@ -44,7 +44,7 @@ class JsonRdbTest {
                         "t {}",
                         "c {\"a\":[null,\"x\",1.5,18446744073709551615,[1,255],[-2],[18446744073709551615],[1.5,-2.0],"
                                 + "[1.5],[0.1],[1.0]]}",
-                        "o this version of RedisJSON's encoding is not supported; copy with 'aitta import' without --follow");
+                        "o this version of RedisJSON's encoding is not supported; copy with 'aitta import redis://HOST' without --follow");
     }
 
     @Test

@@ -289,7 +289,6 @@ final class ImportCommand extends CliCommand {
     }
 
     private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
-
         progress.start();
         var checkpoint = transfer.isPipe()
                 ? Checkpoint.none()
@@ -373,7 +372,6 @@ final class ImportCommand extends CliCommand {
                     return detach();
                 }
                 var result = follows() ? follow() : copy();
-
                 return report(result, follows() ? "keys and changes" : "keys");
             } catch (TransferFailure e) {
                 throw CommandException.rejected(e.getMessage());

@@ -73,7 +73,7 @@ public record Rdb(ValueType type, List<Element> elements) {
 
     static Unread read(RdbInput in, int encoding) {
         return switch (encoding) {
-            case STRING -> of(VALUE_TYPE_STRING, 1, List.of(in.string()));
+            case STRING -> new Unread(VALUE_TYPE_STRING, Stream.of(new Element(List.of(in.string()))));
             case LIST -> of(VALUE_TYPE_LIST, 1, in.lazily(() -> List.of(in.string())));
             case LIST_ZIPLISTS -> of(VALUE_TYPE_LIST, 1, in.lazily(in::ziplist));
             case LIST_LISTPACKS ->
@@ -129,7 +129,7 @@ public record Rdb(ValueType type, List<Element> elements) {
     }
 
     private static Unread of(ValueType type, int width, List<ByteString> items) {
-        return of(type, width, Stream.of(items));
+        return new Unread(type, Lists.partition(items, width).stream().map(Element::new));
     }
 
     private static Unread of(ValueType type, int width, Stream<List<ByteString>> parts) {

@@ -98,9 +98,8 @@ public final class RdbFile {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        var taken = UnsafeByteOperations.unsafeWrap(bytes);
-        checksum = Crc64.update(checksum, taken);
-        return taken;
+        checksum = Crc64.update(checksum, bytes);
+        return UnsafeByteOperations.unsafeWrap(bytes);
     }
 
     private int readAll() {

@@ -93,7 +93,7 @@ final class RdbInput {
     }
 
     int unsignedByte() {
-        return (int) bigEndian(1);
+        return take(1).byteAt(0) & 0xff;
     }
 
     /** Reads an unsigned big-endian number of {@code size} bytes. */

@@ -96,6 +96,10 @@ public final class KeyLoad implements AutoCloseable {
     }
 
     private synchronized void put(byte[] rowKey, byte[] part) {
+        if (part.length < FRAGMENT_BYTES) {
+            parts.put(rowKey, part);
+            return;
+        }
         for (int at = 0; at <= part.length; at += FRAGMENT_BYTES) {
             parts.put(rowKey, Arrays.copyOfRange(part, at, Math.min(part.length, at + FRAGMENT_BYTES)));
         }

@@ -33,7 +33,7 @@ class BadInputTest {
                 wrong("table crate", "aitta table: unknown command 'crate'; did you mean 'create'?"),
                 wrong(
                         "table",
-                        "aitta table: missing command: one of create, alter, split, merge, list, describe, drop,"),
+                        "aitta table: missing command: one of create, alter, split, merge, cancel-load, list, describe, drop,"),
                 wrong("get a --hxe", "aitta get: unknown option '--hxe'; did you mean '--hex'?"),
                 wrong("set a -x", "aitta set: unknown option '-x'"),
                 wrong("set a --zzzzz", "(put -- before a key or value that begins with '-')"),

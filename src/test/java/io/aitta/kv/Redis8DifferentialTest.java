@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.function.Function;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,14 +21,13 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Sends the commands that are newer than Redis 7.4 to a partition, to a table of eight partitions and to Redis 8 or Valkey, and compares the replies. In the
- * templates, {@code <a|b>} is one of the choices, and {@code #} is a digit.
+ * Sends the commands that are newer than Redis 7.4 to a partition, to a table of eight partitions and to Redis 8 or Valkey, and compares the replies. See
+ * {@link CommandTemplate} for the templates.
  */
 @Tag("slow")
 class Redis8DifferentialTest {
     private static final int SEEDS = Tier.amount(6, 12);
     private static final int COMMANDS = 400;
-    private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>|#");
 
     /** Times are absolute, so that both sides agree about them. */
     private static final String EXPIRY = "<||pxat 900000000000#|exat 900000000#|pxat 1|%s>";
@@ -221,7 +219,7 @@ class Redis8DifferentialTest {
         random.ints(count, 0, templates.size())
                 .boxed()
                 .toList()
-                .forEach(at -> lines.add(expand(templates.get(at), random)));
+                .forEach(at -> lines.add(CommandTemplate.expand(templates.get(at), random)));
         return lines;
     }
 
@@ -243,17 +241,5 @@ class Redis8DifferentialTest {
             case "xinfo" -> text.replaceAll("radix-tree-\\w+, \\d+", "");
             default -> text;
         };
-    }
-
-    /** Choices may be nested. A closing parenthesis stands for the id of new entries. */
-    private static String expand(String template, Random random) {
-        String line = template;
-        while (CHOICE.matcher(line).find()) {
-            line = CHOICE.matcher(line).replaceAll(choice -> {
-                String[] choices = (choice.group(1) == null ? "0|1|2|3|4|5|6|7|8|9" : choice.group(1)).split("\\|", -1);
-                return choices[random.nextInt(choices.length)];
-            });
-        }
-        return line.replace(')', '>').replaceAll(" +", " ").trim();
     }
 }

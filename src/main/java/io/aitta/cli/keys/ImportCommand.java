@@ -15,6 +15,7 @@ import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaTable;
+import io.aitta.common.Feature;
 import io.aitta.config.LocalPaths;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ListTablesRequest;
@@ -29,6 +30,7 @@ import io.aitta.transfer.RowFormat;
 import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.load.ImportSink;
 import io.aitta.transfer.load.LoadException;
+import io.aitta.transfer.load.LoadTarget;
 import io.aitta.transfer.load.RdbImport;
 import io.aitta.transfer.load.TableImport;
 import io.aitta.transfer.redis.Comparison;
@@ -171,9 +173,6 @@ final class ImportCommand extends CliCommand {
         }
         if (!moreFiles.isEmpty() && !transfer.isRdb()) {
             throw CommandException.badInput("only RDB files can be imported together");
-        }
-        if (asWrites && follows()) {
-            throw CommandException.badInput("--as-writes cannot be combined with --follow or --finish");
         }
         if (!Files.isDirectory(temporary)) {
             throw CommandException.badInput("--temp-dir " + Text.quote(temporary.toString()) + " is no directory");
@@ -493,6 +492,18 @@ final class ImportCommand extends CliCommand {
                     ? timeoutOption().orElse(LiveImport.TIMEOUT)
                     : settings().timeout();
             return client().table(table).withDeadline(timeout);
+        }
+
+        @Override
+        public Optional<LiveImport.Loads> loads() {
+            if (asWrites
+                    || !Feature.LOADS.isEnabledAt(
+                            TransferMixin.topologyOf(ImportCommand.this).getClusterVersion())) {
+                return Optional.empty();
+            }
+
+            return Optional.of(
+                    new LiveImport.Loads(LoadTarget.of(client()), temporary, new LoadDisplay(progress, this::warn)));
         }
 
         private Optional<Table> find(String table) {

@@ -101,6 +101,10 @@ final class FollowedTable {
         return table.name();
     }
 
+    List<List<String>> indexes() {
+        return table.indexes();
+    }
+
     List<Partition> partitions() {
         return List.copyOf(partitions.values());
     }
@@ -186,31 +190,52 @@ final class FollowedTable {
         return numbers;
     }
 
-    /**
-     * Makes the table follow this run of the import, and fails if the table has other data. The only data that it
-     * deletes is the incomplete snapshot of an earlier run, because applications may have switched over to any other
-     * content.
-     */
+    /** Makes the table follow this run of the import, and fails as {@link #requireReplaceable} does. */
     void claim() {
         var before = following();
         if (before.stream().noneMatch(state -> state.getRun().equals(run))) {
-            boolean hasSnapshot = before.stream()
-                    .flatMap(state -> state.getPositionsList().stream())
-                    .anyMatch(position -> position >= 0);
-            if (hasSnapshot || before.size() < partitions.size() && table.hasKeys()) {
-                throw new TransferFailure("table '" + name() + "' is not empty; "
-                        + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
-                        + "delete its keys with 'aitta -t " + name() + " flush'");
-            }
+            requireReplaceable(before);
             // Flush even a table that looks empty: it may have expired keys, which REPLAY would see.
             table.flush();
         }
         forEachPartition(SlotRange.ALL, slot -> {
             follow(slot, "START", run, LiveImportState.START);
-            if (status(slot).filter(state -> state.getRun().equals(run)).isEmpty()) {
-                throw lost();
-            }
+            requireFollowing(slot);
         });
+    }
+
+    /** Reads the partitions, all of which must follow this run already. */
+    void requireFollowing() {
+        forEachPartition(SlotRange.ALL, this::requireFollowing);
+    }
+
+    private void requireFollowing(int slot) {
+        if (status(slot).filter(state -> state.getRun().equals(run)).isEmpty()) {
+            throw lost();
+        }
+    }
+
+    /**
+     * Fails unless the table is empty, or has the first copy of a run that has not begun to apply changes. Applications may have switched
+     * over to any other content.
+     *
+     * @return whether it has such a copy
+     */
+    boolean requireReplaceable() {
+        return requireReplaceable(following());
+    }
+
+    private boolean requireReplaceable(List<Following> states) {
+        boolean hasSnapshot = states.stream()
+                .flatMap(state -> state.getPositionsList().stream())
+                .anyMatch(position -> position >= 0);
+        boolean allFollow = states.size() >= partitions.size();
+        if (hasSnapshot || !allFollow && table.hasKeys()) {
+            throw new TransferFailure("table '" + name() + "' is not empty; "
+                    + (hasSnapshot ? "continue its import with --resume and its progress file, or " : "")
+                    + "delete its keys with 'aitta -t " + name() + " flush'");
+        }
+        return allFollow;
     }
 
     /** The slot ranges of the partitions that have at least one of these slots. */

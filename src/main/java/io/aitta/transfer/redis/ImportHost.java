@@ -39,6 +39,9 @@ interface ImportHost extends RedisInfo.Queries, Closeable {
 
         /** Whether it has a key that has not expired. */
         boolean hasKeys();
+
+        /** As {@link io.aitta.transfer.IndexDefinitions#read}. */
+        List<List<String>> indexes();
     }
 
     /** As {@link System#nanoTime}. */

@@ -351,7 +351,7 @@ final class ImportLoop {
 
     private void loadMissing(Map<Shard, FollowedPrimary> followed) {
         long startNanos = host.nanos();
-        var snapshots = new Snapshots(host, address, state, bytes -> {
+        var snapshots = new Snapshots(host, address, state, state::addRow, bytes -> {
             String read = String.format(Locale.ROOT, "reading a new snapshot: %,d MiB", bytes >> 20);
             target.followed(state.appliedChanges(), read);
             checkStopped();

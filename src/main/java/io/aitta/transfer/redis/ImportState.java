@@ -11,10 +11,13 @@ import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.LiveImportState;
+import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.ImportResult;
 import io.aitta.transfer.Pump;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.WriteWindow;
 import io.aitta.transfer.redis.FollowedPrimary.Position;
 import io.aitta.transfer.redis.FollowedTable.Command;
@@ -26,6 +29,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -89,6 +93,7 @@ final class ImportState implements Closeable {
     record Plan(boolean cluster, long generation, int ownSource, int nextSource, long otherChanges) {}
 
     final boolean isCluster;
+    final String run;
     final List<FollowedPrimary> primaries = new ArrayList<>();
 
     private final ImportHost host;
@@ -96,10 +101,10 @@ final class ImportState implements Closeable {
     private final LiveImport.Target target;
     private final boolean skipsFailures;
     private final String what;
-    private final String run;
     private final int ownSource;
     private final WriteWindow<RedisReply> window = new WriteWindow<>(MAX_OPERATIONS_AT_ONCE, Pump.TRIES);
     private final Map<Integer, FollowedTable> tables = new TreeMap<>();
+    private final Map<String, Integer> databasesByTable = new HashMap<>();
     private final Set<String> warnings = new HashSet<>();
 
     private long generation;
@@ -298,7 +303,7 @@ final class ImportState implements Closeable {
     FollowedTable table(int database) {
         var table = tables.get(database);
         if (table == null) {
-            table = open(database, List.of());
+            table = unclaimed(database);
             table.claim();
             storeGeneration(table);
             tables.put(database, table);
@@ -309,9 +314,21 @@ final class ImportState implements Closeable {
         return table;
     }
 
+    /** The table of a database, which does not become one of {@link #tables}. */
+    FollowedTable unclaimed(int database) {
+        return open(database, List.of());
+    }
+
+    /** Adds a table that a {@link FirstLoad} has made. Unlike a claim, this fails if the table was flushed since. */
+    void adopt(int database) {
+        var table = unclaimed(database);
+        table.requireFollowing();
+        tables.put(database, table);
+    }
+
     private FollowedTable open(int database, List<FollowedTable.Partition> partitions) {
         String name = target.tableOf(database);
-        if (tables.values().stream().anyMatch(table -> table.name().equals(name))) {
+        if (databasesByTable.computeIfAbsent(name, first -> database) != database) {
             throw new TransferFailure("two databases would go into table '" + name + "'; give another --table");
         }
         return new FollowedTable(host.openTable(name), run, partitions, new FollowedTable.Rules() {
@@ -463,6 +480,19 @@ final class ImportState implements Closeable {
     void addOwn(int database, List<Command> commands) {
         var table = table(database);
         table.add(ownSource, new Write(nextOwnPosition(), commands));
+    }
+
+    /** Adds a row of a snapshot to the next round: see {@link Snapshots.Sink}. */
+    void addRow(Coverage.Key key, Row row, long expiresAtMillis) {
+        var write = new Command(
+                key.slot(),
+                row.isString() ? Element.of("SET", row.key(), row.value()).items() : RowWriter.restorePart(row, false));
+        var expire = Element.of("PEXPIREAT", row.key(), expiresAtMillis).items();
+        addOwn(
+                key.database(),
+                row.offset() > 0 || expiresAtMillis == 0
+                        ? List.of(write)
+                        : List.of(write, new Command(write.slot(), expire)));
     }
 
     /** Deletes all keys of the partitions within a range, including the expired keys, which no scan shows. */

@@ -1,5 +1,7 @@
 package io.aitta.transfer.redis;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Throwables;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
@@ -7,6 +9,8 @@ import io.aitta.client.AittaTable;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.transfer.ImportResult;
+import io.aitta.transfer.load.LoadTarget;
+import io.aitta.transfer.load.TableLoader;
 import io.aitta.transfer.redis.ImportState.Progress;
 import io.aitta.transfer.redis.Shards.Shard;
 import java.io.IOException;
@@ -14,9 +18,11 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,12 +43,22 @@ public final class LiveImport {
 
     static final String START_AGAIN = "flush the tables and start again without --resume";
 
+    /**
+     * What the first copy needs to replace whole tables.
+     *
+     * @param directory where the keys are sorted
+     */
+    public record Loads(LoadTarget target, Path directory, TableLoader.Listener listener) {}
+
     /** The destination of the keys, and of the reports about them. */
     public interface Target {
         String tableOf(int database);
 
         /** Creates the table if it is missing. */
         AittaTable open(String table);
+
+        /** Empty if the first copy must write each key, as it must before cluster version 5. */
+        Optional<Loads> loads();
 
         /** Reports a key that is missing from the table, or incomplete. */
         void failed(int database, ByteString key, String problem);
@@ -217,30 +233,55 @@ public final class LiveImport {
                     + " primaries with slots; --follow needs 1 to " + (LiveImportState.MAX_SOURCES - 1)
                     + (shards.all().isEmpty() ? "" : ". Import each primary without --follow"));
         }
-        long totalKeys = prepare(state, shards.all());
+        var loads = target.loads();
+        if (loads.isEmpty()) {
+            readSnapshots(state, shards.all(), state::table, state::addRow);
+            return;
+        }
+        var importing = Thread.currentThread();
+        try (var load = new FirstLoad(loads.get(), state, () -> stopped || importing.isInterrupted())) {
+            readSnapshots(state, shards.all(), load::include, load::add);
+            try {
+                load.replaceTables();
+            } catch (IOException e) {
+                throw notLoaded(e);
+            }
+        } catch (UncheckedIOException e) {
+            throw notLoaded(requireNonNull(e.getCause()));
+        }
+    }
+
+    /** @param prepareTable gets each database that has keys, before Redis is asked for a snapshot */
+    private void readSnapshots(ImportState state, List<Shard> shards, IntConsumer prepareTable, Snapshots.Sink sink)
+            throws IOException {
+        long totalKeys = prepare(state, shards, prepareTable);
         host.deleteProgress();
-        var snapshots = new Snapshots(host, address, state, bytes -> {
+        var snapshots = new Snapshots(host, address, state, sink, bytes -> {
             target.progressed(state.appliedChanges(), bytes, totalKeys);
             if (isStopped()) {
                 throw new CancellationException();
             }
         });
         try {
-            snapshots.loadAll(shards.all());
+            snapshots.loadAll(shards);
         } catch (IOException e) {
-            throw new TransferFailure(
-                    "the snapshot is not loaded: " + e.getMessage() + "; remove the cause and start again");
+            throw notLoaded(e);
         }
     }
 
-    /** Claims the tables for the databases that have keys, and returns the number of these keys. */
-    private long prepare(ImportState state, List<Shard> shards) throws IOException {
+    private static TransferFailure notLoaded(IOException cause) {
+        return new TransferFailure(
+                "the snapshot is not loaded: " + cause.getMessage() + "; remove the cause and start again");
+    }
+
+    /** Prepares the tables for the databases that have keys, and returns the number of these keys. */
+    private long prepare(ImportState state, List<Shard> shards, IntConsumer prepareTable) throws IOException {
         long totalKeys = 0;
         for (var shard : shards) {
             var info = RedisInfo.of(host, shard.address());
             for (var database : info.databases().entrySet()) {
                 if (address.includes(database.getKey())) {
-                    state.table(database.getKey());
+                    prepareTable.accept(database.getKey());
                     totalKeys += database.getValue();
                 }
             }
@@ -253,7 +294,7 @@ public final class LiveImport {
         }
         if (totalKeys == 0) {
             // Otherwise an import from an empty Redis would succeed with whatever the table has.
-            state.table(mainDatabase());
+            prepareTable.accept(mainDatabase());
         }
         return totalKeys;
     }

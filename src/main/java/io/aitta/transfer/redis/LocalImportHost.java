@@ -8,6 +8,7 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.transfer.IndexDefinitions;
 import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.Sidecar;
 import java.io.IOException;
@@ -86,6 +87,11 @@ final class LocalImportHost implements ImportHost {
         @Override
         public void flush() {
             table.flush().await();
+        }
+
+        @Override
+        public List<List<String>> indexes() {
+            return IndexDefinitions.read(table);
         }
 
         @Override

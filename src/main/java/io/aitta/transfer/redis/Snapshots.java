@@ -10,7 +10,6 @@ import io.aitta.kv.rdb.RdbFile;
 import io.aitta.kv.types.Element;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.RowSplitter;
-import io.aitta.transfer.RowWriter;
 import io.aitta.transfer.redis.FollowedPrimary.Position;
 import io.aitta.transfer.redis.FollowedTable.Command;
 import io.aitta.transfer.redis.Shards.Shard;
@@ -31,17 +30,26 @@ import org.jspecify.annotations.Nullable;
  * arrival on the other. Not thread-safe.
  */
 final class Snapshots {
+    /** Takes a string, or the next part of a collection. */
+    @FunctionalInterface
+    interface Sink {
+        /** @param expiresAtMillis in Unix milliseconds, which may have passed; 0 for never */
+        void add(Coverage.Key key, Row row, long expiresAtMillis);
+    }
+
     private final ImportHost host;
     private final RedisAddress address;
     private final ImportState state;
+    private final Sink sink;
     private final LongConsumer onRound;
     private long bytes;
 
     /** @param onRound gets the bytes that have been read so far. It may throw to stop the load */
-    Snapshots(ImportHost host, RedisAddress address, ImportState state, LongConsumer onRound) {
+    Snapshots(ImportHost host, RedisAddress address, ImportState state, Sink sink, LongConsumer onRound) {
         this.host = host;
         this.address = address;
         this.state = state;
+        this.sink = sink;
         this.onRound = onRound;
     }
 
@@ -204,17 +212,7 @@ final class Snapshots {
         }
 
         private void add(Coverage.Key key, Row row, long expiresAtMillis) {
-            var write = new Command(
-                    key.slot(),
-                    row.isString()
-                            ? Element.of("SET", row.key(), row.value()).items()
-                            : RowWriter.restorePart(row, false));
-            var expire = Element.of("PEXPIREAT", row.key(), expiresAtMillis).items();
-            state.addOwn(
-                    key.database(),
-                    row.offset() > 0 || expiresAtMillis == 0
-                            ? List.of(write)
-                            : List.of(write, new Command(write.slot(), expire)));
+            sink.add(key, row, expiresAtMillis);
             count(row.bytes());
         }
 

@@ -5,7 +5,8 @@
  * <p>{@link io.aitta.transfer.redis.LiveImport} acts as a replica of Redis ({@code import --follow}). It does not
  * use a {@code Pump}: its writes are not idempotent, so each partition stores its own position, in the same operation
  * as the changes. {@code ImportLoop} follows the streams, {@code Coverage} says which keys they keep current, and
- * {@code Snapshots} loads the others. All input and output goes through {@code ImportHost}, so the import runs in a
+ * {@code Snapshots} reads the others, at the start into a {@code FirstLoad}. All input and output goes through
+ * {@code ImportHost} and the import's target, so the import runs in a
  * simulator.
  *
  * <p>In the other direction, {@link io.aitta.transfer.redis.RedisExporter} uses a {@code Pump} for the

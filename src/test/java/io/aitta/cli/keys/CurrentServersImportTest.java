@@ -11,6 +11,8 @@ import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaTable;
+import io.aitta.transfer.load.LoadTarget;
+import io.aitta.transfer.load.TableLoader;
 import io.aitta.transfer.redis.LiveImport;
 import io.aitta.transfer.redis.RedisAddress;
 import java.io.IOException;
@@ -19,6 +21,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -70,7 +73,7 @@ class CurrentServersImportTest extends SingleNodeFixture {
     void followingAppliesEveryWriteCommandOrNamesIt(Current current) throws IOException {
         start(current);
         write("snapshot:");
-        loadSnapshot();
+        loadSnapshot(true);
         assertThat(content(copy)).isEqualTo(content(redis));
 
         Stream.of("SET flushed 1", "FLUSHDB", "SET flushed 2", "FLUSHALL").forEach(this::succeed);
@@ -102,7 +105,7 @@ class CurrentServersImportTest extends SingleNodeFixture {
     void anExportRepeatsTheEffectsOfEveryWriteCommand(Current current) throws IOException {
         start(current);
         write("snapshot:");
-        loadSnapshot();
+        loadSnapshot(false);
         try (var back = kind.start(directory)) {
             String export = "export redis://127.0.0.1:" + back.address().getPort();
             try (var running = new RunningCommand(shell, export + " --follow")) {
@@ -180,15 +183,17 @@ class CurrentServersImportTest extends SingleNodeFixture {
     }
 
     /** As --follow, which is stopped as soon as it has loaded the snapshot. */
-    private void loadSnapshot() throws IOException {
+    private void loadSnapshot(boolean takesLoads) throws IOException {
         var target = new StoppingTarget();
+        target.takesLoads = takesLoads;
         target.liveImport =
                 new LiveImport(RedisAddress.parse(url(), null, null), target, directory.resolve("progress"), false);
         assertThat(target.liveImport.run(false).failed()).isZero();
     }
 
-    private static final class StoppingTarget implements LiveImport.Target {
+    private final class StoppingTarget implements LiveImport.Target {
         LiveImport liveImport;
+        boolean takesLoads;
 
         @Override
         public String tableOf(int database) {
@@ -198,6 +203,13 @@ class CurrentServersImportTest extends SingleNodeFixture {
         @Override
         public AittaTable open(String table) {
             return aitta.client().table(table);
+        }
+
+        @Override
+        public Optional<LiveImport.Loads> loads() {
+            return Optional.of(new LiveImport.Loads(
+                            LoadTarget.of(aitta.client()), directory, new TableLoader.Listener() {}))
+                    .filter(loads -> takesLoads);
         }
 
         @Override

@@ -8,6 +8,7 @@ import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RealRedis.Current;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
+import io.aitta.transfer.load.LoadTarget;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -132,6 +133,8 @@ class RedisClusterImportTest extends SingleNodeFixture {
         try (var importer = new RunningCommand(shell, importing("-t 7 --follow"))) {
             awaitChange(importer, "a");
             awaitChange(importer, "b");
+            assertThat(LoadTarget.of(aitta.client()).describe("7").getTable().getLoadSource())
+                    .startsWith("import --follow");
             first.call("RPUSH", "{b}list", "x");
             succeed(added, "CLUSTER SETSLOT 3300 IMPORTING " + idOf(first));
             String timeout = kind == Current.VALKEY ? " TIMEOUT 30000" : "";

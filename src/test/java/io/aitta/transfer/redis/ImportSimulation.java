@@ -14,6 +14,7 @@ import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.types.Element;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.transfer.load.TableLoader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -69,6 +70,7 @@ final class ImportSimulation {
         OUTDATED_KEYS_ARE_NOT_SAVED,
         GENERATIONS_ARE_NOT_CHECKED,
         EXPIRED_KEYS_SURVIVE_A_RELOAD,
+        EXPIRED_KEYS_ARE_NOT_LOADED,
         THE_SIDES_ARE_NOT_COMPARED,
         LOST_CHANGES_ARE_NOT_NOTICED,
         MOVING_SLOTS_ARE_NOT_NOTICED,
@@ -114,6 +116,11 @@ final class ImportSimulation {
     private final Map<String, Integer> seen;
     private final SimulatedSource source;
     private final SimulatedTable table;
+    private final SimulatedLoads loads;
+
+    /** False for a cluster of version 4. */
+    private final boolean takesLoads;
+
     private final List<Fault> faults = new ArrayList<>();
     private final List<List<ByteString>> lateRequests = new ArrayList<>();
 
@@ -133,6 +140,7 @@ final class ImportSimulation {
 
     private byte[] oldContent;
     private boolean isInSecondImporter;
+    private boolean hasHadSecondImporter;
     private boolean mayStartAgain;
     private long diskFullUntilNanos;
     private long unavailableUntilNanos;
@@ -155,6 +163,9 @@ final class ImportSimulation {
         source.hasTwins = crossesPartitions;
         source.dividesTwins = bug == Bug.TRANSACTIONS_ARE_DIVIDED;
         table = new SimulatedTable(isCluster || crossesPartitions);
+        loads = new SimulatedLoads(table, this::stepOfLoad);
+        loads.removesExpiredKeys = bug == Bug.EXPIRED_KEYS_ARE_NOT_LOADED;
+        takesLoads = seed % 4 != 0;
         Stream.of(Fault.values()).filter(fault -> random.nextBoolean()).forEach(faults::add);
         if (random.nextBoolean()) {
             // These often make the import start again, which would hide what it has got wrong before.
@@ -209,6 +220,9 @@ final class ImportSimulation {
         assertThat(table.content()).isEqualTo(source.content());
         assertThat(table.hasForeignKey()).as("the table has a foreign key").isFalse();
         assertThat(table.isFollowing()).isFalse();
+        assertThat(loads.hasLoad() && !hasHadSecondImporter)
+                .as("a load is abandoned")
+                .isFalse();
         assertThat(file.content).isNull();
     }
 
@@ -305,6 +319,15 @@ final class ImportSimulation {
         return fault;
     }
 
+    /** A request fails as it does after its last retry. The loader would wait for those in real time. */
+    private void stepOfLoad() {
+        var fault = step(20);
+        if (fault == Fault.LOST_REQUEST || fault == Fault.LOST_REPLY) {
+            count("a request of a load fails");
+            throw new Rejected(Rejected.Kind.BAD_INPUT, ErrorReason.CLIENT_CLOSED, "no response");
+        }
+    }
+
     /** Returns false if the fault is not possible now, or is one of a single call. */
     private boolean strike(Fault fault, SimulatedSource.Shard shard) {
         long until = source.nanos + (random.nextInt(20) == 0 ? 70 : random.nextInt(4)) * SECOND;
@@ -373,6 +396,7 @@ final class ImportSimulation {
     private void runSecondImporter() {
         mayStartAgain = true;
         isInSecondImporter = true;
+        hasHadSecondImporter = true;
         otherFile.content = file.content;
         try {
             new Importer(otherFile, true).work.run(true);
@@ -557,6 +581,11 @@ final class ImportSimulation {
             return !table.visibleKeys().isEmpty();
         }
 
+        @Override
+        public List<List<String>> indexes() {
+            return List.of();
+        }
+
         // ---- the command
 
         @Override
@@ -567,6 +596,13 @@ final class ImportSimulation {
         @Override
         public AittaTable open(String name) {
             throw new AssertionError("the host opens the tables");
+        }
+
+        @Override
+        public Optional<LiveImport.Loads> loads() {
+            return takesLoads
+                    ? Optional.of(new LiveImport.Loads(loads, Path.of("unused"), new TableLoader.Listener() {}))
+                    : Optional.empty();
         }
 
         @Override

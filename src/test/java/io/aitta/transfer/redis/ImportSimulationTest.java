@@ -41,12 +41,13 @@ class ImportSimulationTest {
     @ParameterizedTest
     @CsvSource({
         "OUTDATED_KEYS_ARE_NOT_SAVED, 2",
-        "GENERATIONS_ARE_NOT_CHECKED, 66",
+        "GENERATIONS_ARE_NOT_CHECKED, 224",
         "EXPIRED_KEYS_SURVIVE_A_RELOAD, 1",
+        "EXPIRED_KEYS_ARE_NOT_LOADED, 2",
         "THE_SIDES_ARE_NOT_COMPARED, 16",
         "LOST_CHANGES_ARE_NOT_NOTICED, 112",
         "MOVING_SLOTS_ARE_NOT_NOTICED, 12",
-        "A_STALLED_LINK_COUNTS_AS_IDLE, 9"
+        "A_STALLED_LINK_COUNTS_AS_IDLE, 11"
     })
     void aPlantedBugIsFound(Bug bug, long knownSeed) {
         Seeds.find(bug, knownSeed, 1_000, seed -> {

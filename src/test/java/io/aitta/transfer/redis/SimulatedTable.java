@@ -13,6 +13,7 @@ import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.FinishLoadRequest;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.transfer.redis.SimulatedSource.Value;
 import java.util.ArrayList;
@@ -129,6 +130,24 @@ final class SimulatedTable {
 
     void flush() {
         partitions.values().forEach(partition -> run(partition, "flushall"));
+    }
+
+    List<SlotRange> slots() {
+        return partitions.values().stream()
+                .map(partition -> SlotRanges.of(partition.state.applied))
+                .toList();
+    }
+
+    /** Switches to other partitions, each of which runs some commands first. */
+    void replace(List<MemoryRedis> next, List<FinishLoadRequest.Command> commands) {
+        partitions.clear();
+        for (var partition : next) {
+            commands.forEach(command -> assertThat(partition.call(command.getArgumentsList().stream()
+                            .map(ByteString::toStringUtf8)
+                            .toArray(String[]::new)))
+                    .isEqualTo(1L));
+            partitions.put(SlotRanges.of(partition.state.applied).first(), partition);
+        }
     }
 
     boolean isFollowing() {

@@ -172,9 +172,13 @@ public final class StreamElements {
             case "idempotency" -> loadIdempotency(stream.idempotentIds(), element);
             case "idempotent" -> stream.idempotentIds().put(element.get(2), element.get(3), id(element, 1));
             case "state" -> {
+                // The counter of added entries is unsigned, as in Redis.
                 checkArgument(
                         !stream.lastId().isAfter(id(element, 1))
-                                && element.number(2) >= stream.entries().size(),
+                                && Long.compareUnsigned(
+                                                element.number(2),
+                                                stream.entries().size())
+                                        >= 0,
                         "a stream's state does not fit its entries");
                 stream.setHistory(id(element, 1), element.number(2), id(element, 3));
             }

@@ -67,6 +67,7 @@ final class PartitionLoad {
         entry.effects().setSeal(seal);
         var sealed = Sealed.newBuilder()
                 .setRevision(entry.revision())
+                .setSessionFloorMillis(sessions.floorAboveAll())
                 .setTimeMillis(entry.keys().clockMillis());
         return entry.answerRegardless(Outcome.newBuilder().setSealed(sealed).build());
     }
@@ -128,7 +129,7 @@ final class PartitionLoad {
             entry.effects().setLoad(load);
         }
         entry.keys().raiseTime(open.getTimeMillis());
-        sessions.raiseFloor(open.getTimeMillis());
+        sessions.raiseFloor(open.getSessionFloorMillis());
         return entry.answerRegardless(progress());
     }
 

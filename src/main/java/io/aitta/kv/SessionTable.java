@@ -105,6 +105,16 @@ public final class SessionTable {
         return floorMillis;
     }
 
+    /** The floor if all sessions were forgotten. It may be in the future, because start times come from the clocks of other nodes. */
+    long floorAboveAll() {
+        cache.loadUnloaded();
+        long floor = floorMillis;
+        for (var session : cache.allByUse()) {
+            floor = Math.max(floor, session.startedMillis() + 1);
+        }
+        return floor;
+    }
+
     /** Treats all unknown sessions that started before this time, in Unix milliseconds, as forgotten. */
     void raiseFloor(long millis) {
         floorMillis = Math.max(floorMillis, millis);

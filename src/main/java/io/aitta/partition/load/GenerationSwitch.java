@@ -155,7 +155,9 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
                             + "' above those of its load; run 'aitta table cancel-load " + load.name()
                             + "', and start again");
         }
-        var open = OpenGeneration.newBuilder().setTimeMillis(old.getTimeMillis() + 1);
+        var open = OpenGeneration.newBuilder()
+                .setTimeMillis(old.getTimeMillis() + 1)
+                .setSessionFloorMillis(old.getSessionFloorMillis());
         for (var command : request.getCommandsList()) {
             open.addCommandsBuilder()
                     .setTable(settings)

@@ -37,7 +37,7 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
                 .thenApply(reply -> outcomeOf(reply).getLoad());
     }
 
-    /** Seals all slots of the old generation, however it is split meanwhile. Returns the highest revision and time of its partitions. */
+    /** Seals all slots of the old generation, however it is split meanwhile. Returns the highest revision and times of its partitions. */
     CompletionStage<Sealed> seal(List<PartitionInfo> old, Seal.Builder seal) {
         byte[] operation = Operations.encode(Operation.newBuilder().setSeal(seal), null);
         var writes = old.stream()
@@ -50,6 +50,8 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
                     for (var response : responses) {
                         var sealed = outcomeOf(response.reply()).getSealed();
                         highest.setRevision(Math.max(highest.getRevision(), sealed.getRevision()))
+                                .setSessionFloorMillis(
+                                        Math.max(highest.getSessionFloorMillis(), sealed.getSessionFloorMillis()))
                                 .setTimeMillis(Math.max(highest.getTimeMillis(), sealed.getTimeMillis()));
                     }
                     return highest.build();

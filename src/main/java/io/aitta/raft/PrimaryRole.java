@@ -285,7 +285,7 @@ final class PrimaryRole {
             peer.largeBytes = entries.get(0).size();
         }
         long bytes = Entry.sizeOf(entries);
-        peer.sent(last, bytes, now + peer.responseTimeout(config.retransmitNanos()));
+        peer.sent(last, bytes, now, now + peer.responseTimeout(config.retransmitNanos()));
     }
 
     private Ready.Outgoing appendMessage(Progress peer, LogIndex previous, List<Entry> entries, long now) {
@@ -389,7 +389,9 @@ final class PrimaryRole {
             return;
         }
         peer.lastAckedSend = Math.max(peer.lastAckedSend, reply.sentNanos());
-        peer.retries = 0;
+        // Otherwise frequent renewals of the lease would postpone the retransmission for ever.
+        boolean keepsTimeout = peer.hasSkippedEntries(reply);
+        peer.retries = keepsTimeout ? peer.retries : 0;
         if (reply.sentNanos() != NO_ACK) {
             peer.recordLatency(Math.max(0, now - reply.sentNanos()));
         }
@@ -419,7 +421,7 @@ final class PrimaryRole {
         }
         advanceCommit(ready, now);
         replicateTo(peer, List.of(), ready.early(), ready, now);
-        if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading) {
+        if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading && !keepsTimeout) {
             boolean waiting = log.lastIndex().isAfter(peer.match)
                     || raft.commit().isAfter(peer.commitKnown)
                     || peer.isProbeDelayed();

@@ -29,7 +29,7 @@ final class Progress {
     record Offer(LogIndex skipsTo, LogIndex atLeast) {}
 
     /** A message with entries that the peer has not acknowledged. */
-    private record Sent(LogIndex last, long bytes) {}
+    private record Sent(LogIndex last, long bytes, long atNanos) {}
 
     /** The minimum of {@link #catchUpMessages}. */
     private static final int MIN_CATCH_UP_MESSAGES = 4;
@@ -206,11 +206,23 @@ final class Progress {
                 && appendedAtNanos - caughtUpAsOf < 4 * Math.min(lowestLatencyNanos, limitNanos / 4);
     }
 
-    void sent(LogIndex last, long bytes, long retryAtNanos) {
+    void sent(LogIndex last, long bytes, long nowNanos, long retryAtNanos) {
         next = last.next();
-        inFlight.add(new Sent(last, bytes));
+        inFlight.add(new Sent(last, bytes, nowNanos));
         inFlightBytes += bytes;
         retryAt = retryAtNanos;
+    }
+
+    /**
+     * Whether the peer has accepted a message that was sent after entries which it still lacks, so that they are probably lost.
+     * Not so for a large entry, which may still be on its way.
+     */
+    boolean hasSkippedEntries(PeerMessage.AppendReply reply) {
+        return reply.accepted()
+                && !reply.index().isAfter(match)
+                && largeBytes == 0
+                && !inFlight.isEmpty()
+                && reply.sentNanos() > inFlight.peek().atNanos();
     }
 
     private void forgetInFlight() {

@@ -685,4 +685,24 @@ class RaftNodeTest {
         bench.tell(input);
         return ((Effect.Declined) bench.effects.get(bench.effects.size() - 1)).reason();
     }
+
+    /** Reads that wait for a split renew the lease at every tick, and no later entry shows the peer its gap. */
+    @Test
+    void renewalsOfTheLeaseDoNotPostponeTheRetransmissionOfALostEntry() {
+        var bench = Bench.primary();
+        bench.tell(new Input.Propose(new byte[1]));
+        bench.sent.clear();
+
+        for (int tick = 0; tick < 10; tick++) {
+            bench.pass(50);
+            bench.tell(new Input.ConfirmLease());
+            bench.acknowledge(B, 1);
+            bench.tell(new Input.WakeUp());
+        }
+
+        assertThat(bench.sent)
+                .anyMatch(out -> out.to().equals(B)
+                        && out.message() instanceof PeerMessage.Append append
+                        && !append.entries().isEmpty());
+    }
 }

@@ -22,6 +22,7 @@ import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
@@ -196,6 +197,10 @@ final class TurnRunner {
         }
         var execution = execute(operation);
         if (execution instanceof Execution.Failed failed) {
+            if (rows.sealLevel() == SealLevel.SEAL_LEVEL_ALL) {
+                // A rejection such as WRONG_TYPE is a read too.
+                return entry.answer(Seals.rejection(SealLevel.SEAL_LEVEL_ALL));
+            }
             if (failed.rejection().getRejected().getReason() != ErrorReason.REQUEST_TOO_SLOW
                     || failed.rejection().getRejected().getMessage().equals(RequestWatch.QUARANTINED)) {
                 return entry.answer(failed.rejection());

@@ -18,10 +18,12 @@ import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
+import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -60,6 +62,23 @@ class CoordinatorTest {
                 .containsExactly(0, 1);
         assertThat(table.partitions.get(1).read(b)).contains("1");
         assertThat(table.partitions).noneMatch(partition -> LockedKeys.holdsAny(partition.applied.getLocks()));
+    }
+
+    @Test
+    void aSealedTableDoesNotEvenShowTheTypeOfAKey() {
+        table.run("rpush", a, 1);
+        var request = TransactionRequest.newBuilder();
+        request.addThenOperationsBuilder()
+                .getIncrementBuilder()
+                .setKey(ByteString.copyFromUtf8(a))
+                .setAmount(1);
+        var increment = List.of(TestOperations.transaction(100, request.build()));
+        assertThat(table.runAll(increment).get(0).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
+
+        var seal = Operation.newBuilder().setSeal(Seal.newBuilder().setAllEpoch(1));
+        table.partitions.get(0).apply(MemoryTable.NOW_MILLIS, Operations.encode(seal, null));
+
+        assertThat(table.runAll(increment).get(0).getRejected().getReason()).isEqualTo(ErrorReason.TABLE_PAUSED);
     }
 
     @Test

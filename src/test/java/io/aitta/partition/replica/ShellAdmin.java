@@ -21,7 +21,7 @@ record ShellAdmin(ShellWorld world) {
         }
     }
 
-    private void split() {
+    void split() {
         int wanted = world.orchestrator.partitions().size() + 1 + world.random.nextInt(4) / 3;
         world.orchestrator.request(AdminRequests.splitTable(ShellOrchestrator.TABLE, OptionalInt.of(wanted)));
     }

@@ -82,7 +82,8 @@ final class ShellEntities implements ReplicaHost.Entities {
                     ? InvariantWatch.around(log, broken -> world.failed(partition + " on " + id + ": " + broken))
                     : log;
         };
-        String name = of.table() + "-" + of.partition() + (passivations == 0 ? "" : "-" + passivations);
+        String name = of.table() + "-" + of.tableEpoch() + "-" + of.partition()
+                + (passivations == 0 ? "" : "-" + passivations);
         var front = AbsentReplica.create(of, replicaContext, ref -> passivate(of), logs);
         var props = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
         return Adapter.spawn(system, Behaviors.intercept(() -> stopListener(of), front), "replica-" + name, props);

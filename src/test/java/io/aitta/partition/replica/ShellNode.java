@@ -10,6 +10,7 @@ import io.aitta.config.Directories;
 import io.aitta.node.TopologyPlacements;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.storage.journal.SimulatedDisk;
+import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.membership.KnownCluster;
@@ -25,12 +26,17 @@ import java.util.stream.Collectors;
 final class ShellNode {
     final NodeId id;
     final long bootedNanos;
+
+    /** The error of the wall clock. Set it before the first start. */
+    long clockAheadMillis;
+
     private final ShellWorld world;
     private final SimulatedDisk disk;
 
     private Path storeDirectory;
     private int starts;
     private boolean isLearning;
+    private long fullUntilNanos;
     /** Null while none runs. */
     private ShellProcess process;
 
@@ -52,6 +58,18 @@ final class ShellNode {
 
     SimulatedDisk disk() {
         return disk;
+    }
+
+    /** Leaves the disk only its reserve for a while. */
+    void fillDisk(long nanos) {
+        fullUntilNanos = world.time.nanos() + nanos;
+        Runnable check = () -> process().ifPresent(running -> running.virtual.execute(running::checkSpace));
+        check.run();
+        world.time.after(nanos, check);
+    }
+
+    DiskSpace space() {
+        return world.time.nanos() < fullUntilNanos ? DiskSpace.LOW : DiskSpace.ENOUGH;
     }
 
     Optional<ShellProcess> process() {
@@ -99,7 +117,7 @@ final class ShellNode {
         }
     }
 
-    private void learn(ShellProcess running) {
+    void learn(ShellProcess running) {
         var newest = world.orchestrator.topology();
         if (newest.partitionCount() > topology.partitionCount()) {
             // A primary splits only when its own node learns of the split.

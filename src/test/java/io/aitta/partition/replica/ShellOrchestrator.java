@@ -89,8 +89,9 @@ final class ShellOrchestrator {
         apply(new TopologyCommand.ByAdmin(command, up()));
     }
 
-    void apply(TopologyCommand command) {
-        if (TopologyState.decide(topology, command) instanceof Decision.Changed changed) {
+    Decision apply(TopologyCommand command) {
+        var decision = TopologyState.decide(topology, command);
+        if (decision instanceof Decision.Changed changed) {
             topology = changed.next();
             if (!(command instanceof TopologyCommand.ReportPrimaries)) {
                 world.burst();
@@ -98,6 +99,7 @@ final class ShellOrchestrator {
             changed.changes().forEach(change -> world.trace("%s", change));
             world.nodes().forEach(ShellNode::learnSoon);
         }
+        return decision;
     }
 
     /** Starts a reconciler that knows only the topology, as after a failover of the orchestrator. */
@@ -143,7 +145,7 @@ final class ShellOrchestrator {
         }
     }
 
-    private Set<NodeId> up() {
+    Set<NodeId> up() {
         var up = new TreeSet<>(world.ids());
         up.removeIf(id -> !world.node(id).isUp()
                 || world.node(id).process().orElseThrow().health.hasHungDisk(id));

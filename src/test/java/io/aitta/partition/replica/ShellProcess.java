@@ -13,6 +13,7 @@ import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.node.DataPlane;
 import io.aitta.node.DataPlaneOptions;
 import io.aitta.node.DataPlaneServices;
+import io.aitta.node.Disk;
 import io.aitta.node.Environment;
 import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
@@ -25,6 +26,7 @@ import io.aitta.raft.Input;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
 import io.aitta.sim.VirtualProcess;
+import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.RocksStore;
 import io.aitta.storage.rocksdb.Store;
@@ -34,6 +36,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
@@ -86,6 +89,7 @@ final class ShellProcess {
 
     private long stoodStillNanos;
     private long wallIsWrongByNanos;
+    private Consumer<DiskSpace> spaceListener;
 
     /** @param number counts the processes of the node */
     ShellProcess(ShellWorld world, ShellNode node, int number, Path storeDirectory) {
@@ -98,7 +102,7 @@ final class ShellProcess {
             replicas.resources().setColdReads(new SimulatedColdReads(world, virtual));
         }
         store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
-        Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, 100_000);
+        Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, world.incomingFileBytes);
         var disks = new HealthMonitor.Disks(replicas.resources().stalls()::fault, () -> 0, STALL);
         health = new HealthMonitor(id, number, disks, address -> {}, this::nanos);
         network = world.network.new Endpoint(health, virtual);
@@ -124,12 +128,26 @@ final class ShellProcess {
                 FaultyStore.replace(Store.class, FaultyStore.of(store, world.planted), "backlog", none -> 0.0);
         var disk = new UnlimitedDisk(
                 system,
-                world.snapshots.watch(id, withoutBacklog),
+                world.aroundStore.apply(world.snapshots.watch(id, withoutBacklog)),
                 node.disk().binlogs(),
                 node.disk()::busyNanos,
                 retention());
         var entities = new ShellEntities(world, id, virtual, classic);
-        return new Environment(system, replicas, world.random::nextLong, network, health, entities, disk);
+        return new Environment(
+                system, replicas, world.random::nextLong, network, health, entities, withSpaceOfNode(disk));
+    }
+
+    @SuppressWarnings("unchecked")
+    private Disk withSpaceOfNode(Disk disk) {
+        return FaultyStore.replace(Disk.class, disk, "onSpaceChecked", arguments -> {
+            spaceListener = (Consumer<DiskSpace>) arguments[0];
+            disk.onSpaceChecked(unlimited -> checkSpace());
+            return null;
+        });
+    }
+
+    void checkSpace() {
+        spaceListener.accept(node.space());
     }
 
     private DataPlaneOptions options() {
@@ -153,7 +171,7 @@ final class ShellProcess {
                 (partition, term) -> world.orchestrator.elected(partition, new Primary(term, id)),
                 ReplicaMetrics.none());
         return new DataPlaneServices(
-                node.placements(), BulkReader.NONE, observers, bug -> world.failed(id + "'s lane: " + bug));
+                world.placements.apply(node), BulkReader.NONE, observers, bug -> world.failed(id + "'s lane: " + bug));
     }
 
     /** The replicas evict one another's log entries. On n2, the binlog and the store have to serve everything. */
@@ -215,7 +233,9 @@ final class ShellProcess {
     }
 
     private long wallMillis() {
-        return 1_700_000_000_000L + TimeUnit.NANOSECONDS.toMillis(world.time.nanos() - wallIsWrongByNanos);
+        return 1_700_000_000_000L
+                + node.clockAheadMillis
+                + TimeUnit.NANOSECONDS.toMillis(world.time.nanos() - wallIsWrongByNanos);
     }
 
     boolean isPrimary(PartitionId partition) {

@@ -8,9 +8,12 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.ContentDigest;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
+import io.aitta.topology.LoadInfo;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Checks that each installed snapshot of a {@link ShellWorld} has exactly the rows that its source had at its index.
@@ -25,9 +28,14 @@ public final class ShellSnapshots {
 
     private final ShellWorld world;
     private final Map<Point, String> digests = new HashMap<>();
+    private final Set<PartitionId> loads = new HashSet<>();
 
     ShellSnapshots(ShellWorld world) {
         this.world = world;
+    }
+
+    void expect(LoadInfo load) {
+        load.partitions().forEach(partition -> loads.add(partition.id()));
     }
 
     /** The same store, with its snapshots checked. */
@@ -74,7 +82,10 @@ public final class ShellSnapshots {
             var state = (ApplyStateRecord) arguments[0];
             staging.install(state);
             world.trace("%s installs a snapshot of %s at %d", node, partition, state.getAppliedIndex());
-            if (!digestOf(replica).equals(digests.get(Point.of(partition, state)))) {
+            // Such a snapshot may also have rows of later runs. The load's own digests check its rows.
+            boolean isHalfLoaded =
+                    loads.contains(partition) && !state.getLoad().getProgress().getIsComplete();
+            if (!isHalfLoaded && !digestOf(replica).equals(digests.get(Point.of(partition, state)))) {
                 world.failed("the snapshot of " + partition + " on " + node + " does not have the rows of index "
                         + state.getAppliedIndex());
             }

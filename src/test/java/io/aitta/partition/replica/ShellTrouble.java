@@ -47,13 +47,23 @@ final class ShellTrouble {
         world.time.after(delayNanos - ShellWorld.BURST / 2, world::burst);
         world.time.after(delayNanos, () -> {
             if (!world.isQuiet()) {
-                var victim = victim();
-                if (victim.isUp()) {
-                    happen(world.random.nextBoolean() ? favourite : anyKind(), victim);
-                }
+                strike(victim());
                 begin();
             }
         });
+    }
+
+    /** Must not be called by a task of a process. */
+    void strike(ShellNode victim) {
+        if (victim.isUp()) {
+            happen(world.random.nextBoolean() ? favourite : anyKind(), victim);
+        }
+    }
+
+    void strike(Kind kind, ShellNode victim) {
+        if (victim.isUp()) {
+            happen(kind, victim);
+        }
     }
 
     private ShellNode any() {

@@ -6,8 +6,10 @@ import io.aitta.history.History;
 import io.aitta.history.Linearizability;
 import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.sim.VirtualTime;
 import io.aitta.storage.journal.BinlogCodec;
+import io.aitta.storage.rocksdb.Store;
 import io.aitta.topology.PartitionInfo;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +27,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
@@ -94,6 +98,13 @@ final class ShellWorld implements AutoCloseable {
 
     /** Whether replicas keep moving from node to node. */
     boolean hasMoves;
+
+    /** For the processes that start from now on: the size at which the file of a snapshot or of a load is ingested. */
+    long incomingFileBytes = 100_000;
+
+    // With these, a scenario observes the processes that start from now on, or plants a bug in them.
+    UnaryOperator<Store> aroundStore = UnaryOperator.identity();
+    Function<ShellNode, Placements> placements = ShellNode::placements;
 
     private AssertionError failure;
     private boolean isQuiet;
@@ -195,7 +206,7 @@ final class ShellWorld implements AutoCloseable {
         banks.forEach(ShellBank::check);
     }
 
-    private void checkAtRest() {
+    void checkAtRest() {
         orchestrator.groups().forEach(this::checkReplicasAreEqual);
         nodes.values().forEach(ShellNode::checkHeapIsReleased);
         checkHistories();
@@ -212,7 +223,7 @@ final class ShellWorld implements AutoCloseable {
         nodes.values().forEach(ShellNode::start);
     }
 
-    private void await(String what, long limitNanos, BooleanSupplier condition) {
+    void await(String what, long limitNanos, BooleanSupplier condition) {
         long endNanos = time.nanos() + limitNanos;
         while (!condition.getAsBoolean()) {
             if (time.nanos() >= endNanos) {
@@ -264,7 +275,7 @@ final class ShellWorld implements AutoCloseable {
         }
     }
 
-    private void stopFaults() {
+    void stopFaults() {
         trace("quiet phase, after %d tasks", tasks);
         isQuiet = true;
 
@@ -322,8 +333,8 @@ final class ShellWorld implements AutoCloseable {
                 throw failed(node.id + " has kept the data of " + partition.id());
             }
         }
-        var contents = partition.voters().stream()
-                .map(this::node)
+        var contents = partition.replicas().stream()
+                .map(replica -> node(replica.node()))
                 .collect(Collectors.toMap(node -> node.id, node -> contentOf(node, partition)));
         if (Set.copyOf(contents.values()).size() > 1) {
             throw new AssertionError("the replicas of " + partition.id() + " differ: " + contents);

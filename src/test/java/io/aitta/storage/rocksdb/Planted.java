@@ -63,4 +63,19 @@ public final class Planted {
             throw new IllegalStateException(e);
         }
     }
+
+    /** Whether RocksDB has rows that belong to no replica. */
+    public static boolean hasOrphanedRows(Store store) {
+        var owned = store.partitions().stream()
+                .map(id -> RowKeys.rowsOf(store.replica(id).applyState()))
+                .toList();
+        try (var rows = ((RocksStore) store).engine().db().newIterator()) {
+            for (rows.seek(RowKeys.DATA.from()); rows.isValid(); rows.next()) {
+                if (owned.stream().noneMatch(range -> range.contains(rows.key()))) {
+                    return true;
+                }
+            }
+            return false;
+        }
+    }
 }

@@ -1,0 +1,102 @@
+package io.aitta.partition.replica;
+
+import static io.aitta.partition.replica.FaultyStore.replace;
+
+import io.aitta.common.PartitionId;
+import io.aitta.kv.rows.RowLayout;
+import io.aitta.kv.rows.RowSink;
+import io.aitta.partition.replica.requests.Placements;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Seal;
+import io.aitta.proto.v1.LoadMode;
+import io.aitta.storage.rocksdb.ReplicaStore;
+
+/** Bugs that {@link ShellLoads} can have on purpose, and the wrappers that plant them. */
+enum LoadBug {
+    NONE("", null),
+
+    // Rows are copied as they are, and neither versions nor time go back.
+    MERGE_SKIPS_ELEMENTS("the list", LoadMode.LOAD_MODE_MERGE),
+    VERSIONS_START_AGAIN("version", LoadMode.LOAD_MODE_OVERWRITE),
+    TIME_STARTS_AGAIN("time went back", LoadMode.LOAD_MODE_OVERWRITE),
+    SESSION_FLOOR_IS_TIME_OF_SEAL("applied twice", LoadMode.LOAD_MODE_MERGE),
+
+    // Nothing is destroyed before its replacement is verified.
+    DIGESTS_ARE_IGNORED("lacks", LoadMode.LOAD_MODE_OVERWRITE),
+    HALF_LOADED_REPLICA_SERVES("lacks", LoadMode.LOAD_MODE_OVERWRITE),
+    EMPTINESS_IS_CHECKED_UNSEALED("was not empty", LoadMode.LOAD_MODE_IF_EMPTY),
+
+    // The old generation is sealed in each of its logs, until the switch or a cancellation.
+    MERGE_COPIES_UNSEALED("lacks|diverges", LoadMode.LOAD_MODE_MERGE),
+    SEAL_ALLOWS_READS("after its switch", LoadMode.LOAD_MODE_OVERWRITE),
+    SEAL_MISSES_A_PARTITION("after its switch", LoadMode.LOAD_MODE_OVERWRITE),
+    /** A node takes a seal for withdrawn although its topology is older than the seal. */
+    STALE_NODE_IGNORES_SEAL("after its switch", LoadMode.LOAD_MODE_OVERWRITE),
+    /** A late commit is accepted although its seals were withdrawn. */
+    ABORTED_SWITCH_IS_COMMITTED("after its switch", LoadMode.LOAD_MODE_OVERWRITE),
+    CANCELLATION_KEEPS_SEAL("each client succeeds", LoadMode.LOAD_MODE_MERGE);
+
+    /** A regular expression for a part of the failure that the bug must cause. */
+    final String symptom;
+
+    /** The kind of load that reveals the bug; null for {@link #NONE}. */
+    final LoadMode shownBy;
+
+    LoadBug(String symptom, LoadMode shownBy) {
+        this.symptom = symptom;
+        this.shownBy = shownBy;
+    }
+
+    Placements placementsOf(ShellNode node) {
+        var real = node.placements();
+        if (this == HALF_LOADED_REPLICA_SERVES) {
+            return replace(Placements.class, real, "beginsWithLoad", any -> false);
+        }
+        return replace(Placements.class, real, "isSealWithdrawn", arguments -> {
+            var partition = (PartitionId) arguments[0];
+            long epoch = (long) arguments[1];
+            boolean isWithdrawn = real.isSealWithdrawn(partition, epoch);
+            return switch (this) {
+                case CANCELLATION_KEEPS_SEAL -> false;
+                case MERGE_COPIES_UNSEALED ->
+                    isWithdrawn || real.isHidden(new PartitionId(partition.table(), epoch, 0));
+                case STALE_NODE_IGNORES_SEAL ->
+                    isWithdrawn || node.topology().epoch().value() < epoch;
+                default -> isWithdrawn;
+            };
+        });
+    }
+
+    ReplicaStore around(ReplicaStore real) {
+        return this == MERGE_SKIPS_ELEMENTS
+                ? replace(ReplicaStore.class, real, "view", none -> withoutElements(real.view()))
+                : real;
+    }
+
+    private static ReplicaStore.View withoutElements(ReplicaStore.View real) {
+        return replace(
+                ReplicaStore.View.class,
+                real,
+                "copyRows",
+                arguments -> real.copyRows((byte[]) arguments[0], (int) arguments[1], (key, row) -> {
+                    if (RowLayout.typeOf(key) != RowLayout.FIELD) {
+                        ((RowSink) arguments[2]).put(key, row);
+                    }
+                }));
+    }
+
+    /** Changes a step of a load on its way to a partition. */
+    void change(PartitionId partition, Operation.Builder step) {
+        if (step.hasOpen() && this == TIME_STARTS_AGAIN) {
+            step.getOpenBuilder().clearTimeMillis();
+        } else if (step.hasOpen() && this == SESSION_FLOOR_IS_TIME_OF_SEAL) {
+            step.getOpenBuilder().setSessionFloorMillis(step.getOpen().getTimeMillis());
+        } else if (step.hasSeal() && this == EMPTINESS_IS_CHECKED_UNSEALED) {
+            step.getSealBuilder().clearWritesEpoch();
+        } else if (step.hasSeal() && this == SEAL_ALLOWS_READS) {
+            step.setSeal(Seal.newBuilder().setWritesEpoch(step.getSeal().getAllEpoch()));
+        } else if (step.hasSeal() && this == SEAL_MISSES_A_PARTITION && partition.partition() == 1) {
+            step.getSealBuilder().clear();
+        }
+    }
+}

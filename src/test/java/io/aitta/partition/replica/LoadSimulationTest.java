@@ -1,0 +1,120 @@
+package io.aitta.partition.replica;
+
+import static io.aitta.partition.replica.ShellOrchestrator.TABLE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import io.aitta.Seeds;
+import io.aitta.Simulator;
+import io.aitta.partition.replica.ShellLoads.Situation;
+import io.aitta.sim.MemoryDirectory;
+import io.aitta.topology.rules.AdminRequests;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Loads keep their promises on real replicas, whatever fails at any of their steps: see {@link ShellLoads}. The seed modulo 4 says
+ * whether a world also has cold reads, moving replicas, or a learner. {@code -Daitta.seed=S} repeats one world with its log.
+ */
+@Tag("slow")
+@Tag("simulation")
+class LoadSimulationTest {
+    private static final Logger LOG = (Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME);
+    private static final int MAX_TO_FIND = 60;
+
+    @TempDir(factory = MemoryDirectory.class)
+    Path directory;
+
+    private final Set<Situation> reached = EnumSet.noneOf(Situation.class);
+    private int worlds;
+
+    @BeforeAll
+    static void beQuiet() {
+        LOG.setLevel(Seeds.isRepeating() ? Level.INFO : Level.OFF);
+    }
+
+    @AfterAll
+    static void beHeard() {
+        LOG.setLevel(Level.WARN);
+    }
+
+    @Test
+    @Simulator(minSeeds = 4, weight = 3)
+    void clientsSeeAllOfTheOldTableOrAllOfTheNewOne() {
+        Seeds.each(seed -> run(seed, LoadBug.NONE));
+    }
+
+    /** The first seeds are known to be enough. The others follow if a change of the code has shifted the schedule. */
+    @Test
+    void reachesEverySituation() {
+        var seeds = LongStream.concat(LongStream.of(24, 27, 34, 16), LongStream.range(100, 100 + MAX_TO_FIND))
+                .iterator();
+        var missing = EnumSet.allOf(Situation.class);
+        while (!missing.isEmpty() && seeds.hasNext()) {
+            long seed = seeds.nextLong();
+            run(seed, LoadBug.NONE);
+            missing.removeAll(reached);
+            System.out.printf("Not reached after seed %d: %s%n", seed, missing);
+        }
+        assertThat(missing).isEmpty();
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void findsEveryPlantedBug(LoadBug planted) {
+        Seeds.find(planted, seedThatFinds(planted), MAX_TO_FIND, seed -> {
+            try {
+                run(seed, planted);
+            } catch (AssertionError found) {
+                if (Pattern.compile(planted.symptom)
+                        .matcher(found.getCause().toString())
+                        .find()) {
+                    throw found;
+                }
+                System.out.printf("%s has another symptom with seed %d: %.200s%n", planted, seed, found.getCause());
+            }
+        });
+    }
+
+    private static long seedThatFinds(LoadBug planted) {
+        return switch (planted) {
+            case SEAL_MISSES_A_PARTITION, VERSIONS_START_AGAIN, HALF_LOADED_REPLICA_SERVES -> 2;
+            case EMPTINESS_IS_CHECKED_UNSEALED -> 3;
+            case MERGE_COPIES_UNSEALED -> 4;
+            case SESSION_FLOOR_IS_TIME_OF_SEAL -> 5;
+            default -> 1;
+        };
+    }
+
+    /** @throws AssertionError with the failure as its cause, and with what happened before */
+    private void run(long seed, LoadBug planted) {
+        List<String> trace = new ArrayList<>();
+        try (var world = new ShellWorld(seed, ShellBug.NONE, directory.resolve("world-" + ++worlds), trace::add)) {
+            long variant = planted == LoadBug.NONE ? seed % 4 : 0;
+            world.hasColdReads = variant == 1;
+            world.hasMoves = variant == 2;
+            if (variant == 3) {
+                world.orchestrator.request(AdminRequests.setReplicas(TABLE, 2));
+                world.orchestrator.request(AdminRequests.setLearners(TABLE, "z", 1));
+            }
+            new ShellLoads(world, planted, reached).run();
+
+        } catch (AssertionError | RuntimeException broken) {
+            throw new AssertionError(broken + "\n" + String.join("\n", trace), broken);
+        }
+    }
+}

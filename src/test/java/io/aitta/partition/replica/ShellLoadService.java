@@ -1,0 +1,157 @@
+package io.aitta.partition.replica;
+
+import static io.aitta.partition.replica.FaultyStore.replace;
+import static io.aitta.partition.replica.ShellOrchestrator.TABLE;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.Operations;
+import io.aitta.kv.rows.RowRun;
+import io.aitta.partition.load.LoadFailure;
+import io.aitta.partition.load.TableLoads;
+import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.Write;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.LoadCommand;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.v1.BeginLoadRequest;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.LoadInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.rules.Decision;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Takes the place of {@code LoadService} in one process: the real {@link TableLoads}, with a slow and unreliable way to the real
+ * rules of the topology.
+ */
+record ShellLoadService(ShellLoads loads, ShellWorld world, ShellNode node, ShellProcess process) {
+    private static final long MILLI = 1_000_000;
+    static final long DEADLINE = 1_000 * MILLI;
+    private static final TableLoads.Sizes SIZES = new TableLoads.Sizes(150, 3);
+
+    TableLoads steps() {
+        return new TableLoads(
+                partitions(), node::topology, (command, deadline) -> submit(command), () -> process.deadline(0), SIZES);
+    }
+
+    long deadline() {
+        return process.deadline(DEADLINE);
+    }
+
+    CompletionStage<LoadInfo> begin(BeginLoadRequest request) {
+        return submit(LoadCommand.newBuilder().setTable(TABLE).setBegin(request).build())
+                .thenApply(decided -> decided.load(TABLE).orElseThrow());
+    }
+
+    /** Returns the topology with the command. A command may take effect long after it has timed out, or its node has died. */
+    CompletionStage<Topology> submit(LoadCommand command) {
+        var response = new CompletableFuture<Topology>();
+        loads.atStep(node);
+        boolean isLate = loads.happens(
+                !command.hasCommitSwitch() ? 20 : loads.planted == LoadBug.ABORTED_SWITCH_IS_COMMITTED ? 1 : 6);
+        world.time.after(world.random.nextLong((isLate ? 400 : 4) * MILLI), () -> decide(command, response));
+        world.time.after(
+                loads.happens(30) ? 0 : 200 * MILLI,
+                () -> process.virtual.execute(() ->
+                        response.completeExceptionally(new LoadFailure(ErrorReason.NO_ORCHESTRATOR, "no response"))));
+        return response;
+    }
+
+    private void decide(LoadCommand command, CompletableFuture<Topology> response) {
+        if (2 * world.orchestrator.up().size() < world.ids().size()) {
+            return;
+        }
+        var decision = loads.decide(withPlantedBug(command), process.router.nowMillis());
+        var decided = world.orchestrator.topology();
+        process.virtual.execute(() -> {
+            if (!loads.happens(10)) {
+                node.learn(process);
+            }
+            if (decision instanceof Decision.Rejected no) {
+                response.completeExceptionally(
+                        new LoadFailure(no.rejection().reason(), no.rejection().message()));
+            } else {
+                response.complete(decided);
+            }
+        });
+    }
+
+    private LoadCommand withPlantedBug(LoadCommand command) {
+        if (loads.planted != LoadBug.ABORTED_SWITCH_IS_COMMITTED || !command.hasCommitSwitch()) {
+            return command;
+        }
+        world.orchestrator.request(command.toBuilder().setBeginSwitch(true).build());
+        return command.toBuilder()
+                .setCommitSwitch(world.orchestrator
+                        .topology()
+                        .load(TABLE)
+                        .map(LoadInfo::switchEpoch)
+                        .orElse(0L))
+                .build();
+    }
+
+    @SuppressWarnings("unchecked")
+    private PartitionAccess partitions() {
+        var real = process.router;
+        var sending = replace(
+                PartitionAccess.class,
+                real,
+                "send",
+                arguments -> send((PartitionId) arguments[0], (byte[]) arguments[1], (long) arguments[2]));
+        return replace(PartitionAccess.class, sending, "writeAll", arguments -> {
+            loads.atStep(node);
+            var seals = ((List<Write>) arguments[0])
+                    .stream()
+                            .map(write -> new Write(
+                                    write.partition(),
+                                    write.slots(),
+                                    write.isDivisible(),
+                                    changed(write.partition(), write.operation())))
+                            .toList();
+            return real.writeAll(seals, (Acknowledgement) arguments[1], (long) arguments[2]);
+        });
+    }
+
+    /** Some operations arrive a second time, perhaps after the switch. */
+    private CompletionStage<WriteReply> send(PartitionId partition, byte[] operation, long deadlineNanos) {
+        byte[] sent = changed(partition, operation);
+        if (loads.planted == LoadBug.HALF_LOADED_REPLICA_SERVES && loads.happens(10)) {
+            world.network.isolate(new NodeId("n3"), 3_000 * MILLI);
+        }
+        if (loads.happens(15)) {
+            world.time.after(
+                    world.random.nextLong(500 * MILLI),
+                    () -> process.virtual.execute(() -> process.router.send(partition, sent, deadline())));
+        }
+        return process.router.send(partition, sent, deadlineNanos);
+    }
+
+    private byte[] changed(PartitionId partition, byte[] operation) {
+        try {
+            var step = Operation.newBuilder().mergeFrom(operation);
+            loads.planted.change(partition, step);
+            if (step.hasRun() && loads.isCorrupt(partition.tableEpoch())) {
+                step.getRunBuilder().setRows(withoutFirstRow(step.getRun().getRows()));
+            }
+            return Operations.encode(step, null);
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private static ByteString withoutFirstRow(ByteString run) {
+        var rest = new RowRun.Builder();
+        var rows = new RowRun.Reader(run);
+        rows.next();
+        while (rows.next()) {
+            rest.put(rows.key(), rows.row());
+        }
+        return rest.build();
+    }
+}

@@ -28,6 +28,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.DoubleConsumer;
 
 /** What an import asks of the cluster about one table. Methods throw {@link AittaException} or {@link LoadException}. */
 final class ImportedTable {
@@ -212,12 +213,13 @@ final class ImportedTable {
     }
 
     /** The commands that create the table's search indexes. */
-    List<List<ByteString>> indexes() {
-        return find().filter(old -> old.getPartitions() == 1).isEmpty()
-                ? List.of()
-                : IndexDefinitions.read(table).stream()
-                        .map(IndexDefinitions::bytesOf)
-                        .toList();
+    List<List<String>> indexes() {
+        return find().filter(old -> old.getPartitions() == 1).isEmpty() ? List.of() : IndexDefinitions.read(table);
+    }
+
+    /** See {@link IndexDefinitions#awaitBuilt}. */
+    void awaitBuilt(List<List<String>> indexes, DoubleConsumer progress) {
+        IndexDefinitions.awaitBuilt(table, indexes, progress);
     }
 
     /** Prepares the table for ordinary writes, after which the load of an import could never be finished. */

@@ -1,32 +1,43 @@
 package io.aitta.transfer.load;
 
+import static java.util.Objects.requireNonNull;
+
+import com.google.common.base.Throwables;
 import io.aitta.kv.rows.RowCounter;
 import io.aitta.kv.rows.RowRun;
 import io.aitta.kv.rows.RowSink;
 import io.aitta.proto.v1.AppendRunRequest;
 import io.aitta.proto.v1.LoadProgress;
 import io.aitta.proto.v1.RowTotals;
+import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
 
 /**
- * Sends one partition's rows in runs. One run is in flight while the source produces the next. The rows that the partition has
+ * Sends one partition's rows in runs. Two runs are in flight while the source produces the next, so that the node
+ * checks one while it applies the other. The rows that the partition has
  * already are not sent again, but their digest must match. For one thread.
  */
 final class RunSender implements RowSink, AutoCloseable {
+    private static final int MAX_IN_FLIGHT = 2;
+
+    /** @param totals of all rows up to the end of the run */
+    private record Sent(AppendRunRequest request, RowTotals totals, CompletableFuture<LoadProgress> response) {}
+
     private final AppendRunRequest address;
     private final RowTotals resumedAfter;
     private final Function<AppendRunRequest, LoadProgress> append;
     private final Workers workers;
-    private final ExecutorService thread = Workers.newPool(1);
+    private final ExecutorService threads = Workers.newPool(MAX_IN_FLIGHT);
     private final RowCounter counter = new RowCounter();
     private final RowRun.Builder run = new RowRun.Builder();
 
     /** The rows before the current run. */
     private RowTotals sent;
 
-    private CompletableFuture<?> inFlight = CompletableFuture.completedFuture(null);
+    private final ArrayDeque<Sent> inFlight = new ArrayDeque<>();
 
     /** @param address names the partition */
     RunSender(
@@ -62,7 +73,9 @@ final class RunSender implements RowSink, AutoCloseable {
     RowTotals finish() {
         requireSameSource(counter.rows() >= resumedAfter.getRows());
         send(true);
-        awaitRun();
+        while (!inFlight.isEmpty()) {
+            awaitOldest();
+        }
         return sent;
     }
 
@@ -80,27 +93,39 @@ final class RunSender implements RowSink, AutoCloseable {
                 .setRun(run.build())
                 .setIsLast(isLast)
                 .build();
-        var expected = counter.totals();
-        sent = expected;
-        awaitRun();
-        inFlight = CompletableFuture.runAsync(
-                () -> workers.run(() -> {
-                    var progress = append.apply(request);
-                    if (!progress.getTotals().equals(expected) || progress.getIsComplete() != isLast) {
-                        throw new LoadException("another command is loading table '" + address.getTable()
-                                + "' too, and is further ahead; let it finish");
-                    }
-                }),
-                thread);
+        sent = counter.totals();
+        if (inFlight.size() == MAX_IN_FLIGHT) {
+            awaitOldest();
+        }
+        workers.check();
+        inFlight.add(new Sent(request, sent, CompletableFuture.supplyAsync(() -> append.apply(request), threads)));
     }
 
-    private void awaitRun() {
-        inFlight.join();
-        workers.check();
+    /** A run that has overtaken the run before it has had no effect, and is sent again. */
+    private void awaitOldest() {
+        Sent oldest = inFlight.element();
+        LoadProgress progress;
+        try {
+            progress = oldest.response().join();
+        } catch (CompletionException failure) {
+            Throwables.throwIfUnchecked(requireNonNull(failure.getCause()));
+            throw failure;
+        }
+        if (!endsWithRunInFlight(progress) && !endsWithRunInFlight(append.apply(oldest.request()))) {
+            throw new LoadException("another command is loading table '" + address.getTable()
+                    + "' too, and is further ahead; let it finish");
+        }
+        inFlight.remove();
+    }
+
+    private boolean endsWithRunInFlight(LoadProgress progress) {
+        return inFlight.stream()
+                .anyMatch(one -> one.totals().equals(progress.getTotals())
+                        && one.request().getIsLast() == progress.getIsComplete());
     }
 
     @Override
     public void close() {
-        thread.shutdown();
+        threads.shutdown();
     }
 }

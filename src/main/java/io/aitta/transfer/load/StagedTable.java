@@ -2,6 +2,7 @@ package io.aitta.transfer.load;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.common.KeyHash;
@@ -9,10 +10,12 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.rdb.RdbFile;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.v1.RowTotals;
+import io.aitta.transfer.IndexDefinitions;
 import io.aitta.transfer.Pump;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.Totals;
 import java.io.IOException;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -36,6 +39,7 @@ final class StagedTable implements KeyLoad.Omissions {
     private @Nullable TableLoader loader;
 
     private RowTotals loaded = RowTotals.getDefaultInstance();
+    private List<List<String>> indexes = List.of();
 
     StagedTable(
             int database,
@@ -103,11 +107,20 @@ final class StagedTable implements KeyLoad.Omissions {
     /** Switches to the loaded generation, unless the table has got keys meanwhile. */
     void finishLoad() {
         try {
-            requireNonNull(loader).finish(table.indexes());
+            indexes = table.indexes();
+            requireNonNull(loader).finish(Lists.transform(indexes, IndexDefinitions::bytesOf));
             loader = null;
         } catch (AittaException failure) {
             fallBack(failure);
         }
+    }
+
+    /** Waits until the search indexes that the empty table had can be used again. */
+    void awaitIndexes(BooleanSupplier isStopped) {
+        table.awaitBuilt(indexes, share -> {
+            TableImport.checkStopped(isStopped);
+            listener.working("building the search indexes", Math.round(share * 10_000), 10_000);
+        });
     }
 
     private void fallBack(AittaException failure) {

@@ -182,6 +182,7 @@ public final class TableImport implements AutoCloseable {
                             table.isForLoad() ? table.loadedKeys() : write(List.of(table), source, Optional.empty()));
                 }
             }
+            staged.values().forEach(table -> table.awaitIndexes(() -> isStopped));
             return totals;
         } catch (BadInput failure) {
             isResumable = false;

@@ -48,7 +48,7 @@ public final class TableLoader {
     /** The same for the switch, whose attempts may each pause the table. */
     private static final Duration SWITCH_RETRY_TIME = Duration.ofSeconds(30);
 
-    /** Each partition that is being loaded takes two threads, and about 10 MB. */
+    /** Each partition that is being loaded takes three threads, and about 15 MB. */
     private static final int MAX_PARALLEL_PARTITIONS = 8;
 
     /** Produces the rows of a table. */
@@ -239,7 +239,11 @@ public final class TableLoader {
     }
 
     private synchronized LoadProgress report(Partition partition, LoadProgress now) {
-        progress.put(partition.getPartition(), now);
+        // Responses may overtake each other.
+        progress.merge(
+                partition.getPartition(),
+                now,
+                (old, next) -> old.getTotals().getRows() > next.getTotals().getRows() ? old : next);
         var totals = RowTotals.getDefaultInstance();
         int buckets = 0;
         for (var entry : progress.entrySet()) {

@@ -26,6 +26,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BinaryOperator;
 import java.util.stream.IntStream;
@@ -159,6 +160,26 @@ class LoadTest extends SingleNodeFixture {
         loader.finish(List.of());
         redis.run("MSET a 1 b 2");
         assertThat(redis.run("DBSIZE")).isEqualTo(12L);
+    }
+
+    @Test
+    void aRunThatOvertakesTheRunBeforeItIsSentAgain() throws IOException {
+        var hasOvertaken = new CountDownLatch(1);
+        var reordering = Reflection.newProxy(LoadTarget.class, (proxy, method, arguments) -> {
+            boolean isRun = arguments[0] instanceof AppendRunRequest append
+                    && !append.getRun().isEmpty();
+            if (isRun && ((AppendRunRequest) arguments[0]).getAfter().getRows() == 0) {
+                hasOvertaken.await();
+            }
+            Object response = method.invoke(node, arguments);
+            if (isRun) {
+                hasOvertaken.countDown();
+            }
+            return response;
+        });
+        var loader = begin(LoadMode.LOAD_MODE_OVERWRITE, reordering);
+
+        assertThat(loader.fill(keys(loader, 1_000, "x")).getKeys()).isEqualTo(1_000);
     }
 
     @Test

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param fromMillis the time until which the log has the old generation, by the clock of the batch before
  * @param attachedIn the batch since which the log has the new generation's changes; 0 until it could be read
  * @param endBatch the first batch that no longer lists the new generation; 0 while it exists
- * @param endMillis the {@code readMillis} of {@code endBatch}
+ * @param endMillis when {@code endBatch} was read
  */
 public record TableSwitch(
         String table,

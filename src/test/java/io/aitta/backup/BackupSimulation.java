@@ -596,7 +596,10 @@ final class BackupSimulation implements AutoCloseable {
         try {
             Restored restored = restore("");
             // A table that is behind is named. A late upload may replace the newest batch by an earlier one.
-            boolean isCurrent = restored.warnings().isEmpty() && !world.storage.hasOverwritten && !hasRolledBack;
+            boolean isCurrent = restored.warnings().stream()
+                            .allMatch(warning -> warning.contains("is left out, because it was dropped"))
+                    && !world.storage.hasOverwritten
+                    && !hasRolledBack;
             checkExisted(restored, isCurrent ? shipped : 0);
         } catch (BackupException failure) {
             if (bug == Bug.NONE) {
@@ -725,7 +728,8 @@ final class BackupSimulation implements AutoCloseable {
     private static boolean matches(Restored restored, Moment moment) {
         return List.of("a", "b").stream()
                 .filter(table -> restored.warnings().stream()
-                        .noneMatch(warning -> warning.contains("'" + table + "'") && warning.contains("was dropped")))
+                        .noneMatch(warning ->
+                                warning.contains("'" + table + "'") && warning.contains("was dropped before")))
                 .allMatch(table -> restored.content()
                         .getOrDefault(table, Map.of())
                         .equals(moment.content().getOrDefault(table, Map.of())));

@@ -78,6 +78,22 @@ class TableSwitchTest {
     }
 
     @Test
+    void aTableThatWasDroppedToMakeRoomIsNamedWithAdviceThatRestoresIt() throws IOException {
+        var process = follow();
+        write("a", "new");
+        shipped(process);
+        world.node.drop("a");
+        shipped(process);
+
+        var restored = world.restore("");
+
+        assertThat(restored.content()).containsOnlyKeys("b");
+        assertThat(restored.warnings()).singleElement().asString().startsWith("table 'a' is left out");
+        String until = restored.warnings().get(0).replaceAll(".*--until (\\S+)' restores.*", "$1");
+        assertThat(world.restoreTable("a", until)).containsEntry("key", "new");
+    }
+
+    @Test
     void aTableThatCannotBeReadAtFirstLeavesNoGapAndIsFoundBySearchAndDrill() throws IOException {
         var process = follow();
         load("a");

@@ -121,12 +121,38 @@ record LoadService(
 
     @Override
     public CompletionStage<LoadProgress> appendRun(AppendRunRequest request) {
-        return serve(loads -> loads.append(request, call.deadlineNanos()));
+        return unlessDiskIsFull(request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos())));
     }
 
     @Override
     public CompletionStage<LoadProgress> copyRuns(LoadRequest request) {
-        return serve(loads -> loads.copy(request, call.deadlineNanos()));
+        return unlessDiskIsFull(request.getTable(), serve(loads -> loads.copy(request, call.deadlineNanos())));
+    }
+
+    /** A replica whose disk has run out fails, and cannot say why. The caller must cancel the load instead of retrying. */
+    private CompletionStage<LoadProgress> unlessDiskIsFull(String table, CompletionStage<LoadProgress> run) {
+        return run.exceptionallyCompose(failure -> {
+            ApiException error = ApiException.of(failure);
+            if (error.reason() != ErrorReason.NO_PRIMARY && error.reason() != ErrorReason.NO_QUORUM) {
+                throw error;
+            }
+            return live.diskCapacity(call.deadlineNanos()).handle((disks, unknown) -> {
+                throw unknown != null
+                        ? error
+                        : disks.availableBytes().keySet().stream()
+                                .filter(node -> disks.isFull(node) && holds(node, table))
+                                .findAny()
+                                .map(node ->
+                                        ApiException.of(ErrorReason.DISK_FULL, "the disk of node " + node + " is full"))
+                                .orElse(error);
+            });
+        });
+    }
+
+    private boolean holds(NodeId node, String loadedTable) {
+        return view.current().load(loadedTable).stream()
+                .flatMap(load -> load.partitions().stream())
+                .anyMatch(partition -> partition.isHeldBy(node));
     }
 
     @Override

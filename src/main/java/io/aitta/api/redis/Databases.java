@@ -74,6 +74,9 @@ public final class Databases {
                 .handle((created, failure) -> {
                     if (failure == null) {
                         services.permissions().auditChange(select, "created the table " + table);
+                    } else if (ApiException.of(failure).reason() == ErrorReason.LOAD_CONFLICT) {
+                        throw new RedisException(
+                                "LOADING " + ApiException.of(failure).message());
                     } else if (ApiException.of(failure).reason() != ErrorReason.TABLE_EXISTS) {
                         throw Errors.of(failure);
                     }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
+import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.push.LogPosition;
 import io.aitta.api.redis.resp.Errors;
@@ -198,6 +199,16 @@ public final class Step {
             error = ApiException.outcomeUnknown(unknown.message(), false);
         } else {
             Invariant.checkKind(reply, reply instanceof WriteReply.Ordered);
+        }
+    }
+
+    /** Reports a write that a switch has rejected as LOADING, which clients retry, and not as CLUSTERDOWN. */
+    synchronized void explainIfSwitched(Routing routing) {
+        if (error != null
+                && error.reason() == ErrorReason.PARTITION_NOT_FOUND
+                && routing.now().successorOf(table).isPresent()) {
+            error = ApiException.of(
+                    ErrorReason.TABLE_PAUSED, "the table '" + table.name() + "' was replaced; try again");
         }
     }
 

@@ -155,6 +155,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
             var step = group.get(response.position());
             step.onWriteResponse(response);
+            step.explainIfSwitched(routing);
             if (group.size() > 1) {
                 step.holdOutcome();
             }

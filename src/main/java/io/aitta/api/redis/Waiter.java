@@ -98,6 +98,7 @@ public final class Waiter implements Plan {
             request.client.waiter = null;
             run.hasBlocked = isWaiting();
             step.onWriteReply(reply);
+            step.explainIfSwitched(request.services.routing());
             describeRoute(step, run.context());
             // Charge the outcome now instead of in the connection's next turn, because one write may wake thousands of
             // readers.

@@ -200,6 +200,8 @@ public final class Restore {
             var pending = before.prepare(tables, choice, warnings::add);
             var loads = new RestoreLoads(target, choice, pending, meter, () -> stopped);
             replaceTables(loads, pending, before, choice);
+            pending.forEach(table ->
+                    loads.generationOf(table).ifPresent(now -> before.warnOfChangedOptions(now, warnings::add)));
             try {
                 var restored = tables.stream()
                         .map(table -> complete(
@@ -257,7 +259,7 @@ public final class Restore {
             loads.switchAll();
         } catch (IOException | RuntimeException failure) {
             String state = isSwitching
-                    ? "up to " + (pending.size() - loads.switched()) + " of its tables are not replaced"
+                    ? "it has replaced all of its tables except possibly " + String.join(", ", loads.notSwitched())
                     : "no table was changed";
             warnings.add("the restore is incomplete: " + state + ". " + cleanUp(loads, choice, failure, hasRows));
             throw failure;

@@ -16,8 +16,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -43,7 +43,7 @@ final class RestoreLoads {
     private final RestoreMeter meter;
     private final BooleanSupplier isStopped;
     private final Map<String, Load> begun = new ConcurrentHashMap<>();
-    private final AtomicInteger switched = new AtomicInteger();
+    private final Set<String> switched = ConcurrentHashMap.newKeySet();
 
     /** @param tables those that this restore has not replaced yet */
     RestoreLoads(
@@ -108,14 +108,18 @@ final class RestoreLoads {
                             .map(IndexDefinitions::bytesOf)
                             .toList());
             synchronized (this) {
-                meter.show(Restore.Phase.SWITCH, switched.incrementAndGet(), tables.size());
+                switched.add(table.name());
+                meter.show(Restore.Phase.SWITCH, switched.size(), tables.size());
             }
         });
     }
 
-    /** The number of tables that are known to be switched. */
-    int switched() {
-        return switched.get();
+    /** The names of the tables that are not known to be switched. */
+    List<String> notSwitched() {
+        return tables.stream()
+                .map(RestoredTable::name)
+                .filter(name -> !switched.contains(name))
+                .toList();
     }
 
     /** The new generation of a table; empty if an earlier run has switched to it. */

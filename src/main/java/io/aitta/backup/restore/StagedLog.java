@@ -306,6 +306,9 @@ final class StagedLog implements Closeable {
     /** The tables that existed at the restored time, by name. */
     private final Map<String, StagedTable> selected = new TreeMap<>();
 
+    /** For each table of the backup that was dropped in the log, the option that restores the state before. */
+    private final Map<String, String> dropped = new TreeMap<>();
+
     /** The tables of the last batch that was taken, by name. */
     private Map<String, LoggedTable> current = Map.of();
 
@@ -539,6 +542,11 @@ final class StagedLog implements Closeable {
                 || !time.period().hasBatch(header.sequence())
                 || header.readMillis() <= time.millis();
         if (isBeforeEnd) {
+            selected.keySet().stream()
+                    .filter(name -> !current.containsKey(name)
+                            && backup.tables().stream()
+                                    .anyMatch(table -> table.name().equals(name)))
+                    .forEach(name -> dropped.put(name, untilOption(intactBatch)));
             selected.keySet().retainAll(current.keySet());
             clusterData = header.clusterData().or(() -> clusterData);
         }
@@ -576,10 +584,16 @@ final class StagedLog implements Closeable {
     /**
      * Checks that the log that was read has all changes up to the end.
      *
-     * @param warnings receives a message for each table whose newest changes the log never had
+     * @param warnings receives a message for each table that was dropped, or whose newest changes the log never had
      * @throws BackupException if the log lacks changes in between
      */
     void checkComplete(Consumer<String> warnings) {
+        dropped.forEach((name, until) -> {
+            if (!selected.containsKey(name)) {
+                warnings.accept("table '" + name + "' is left out, because it was dropped; '--table " + name + " "
+                        + until + "' restores it");
+            }
+        });
         for (StagedTable table : selected.values()) {
             if (!table.hasReachedTime) {
                 checkComplete(table, warnings);

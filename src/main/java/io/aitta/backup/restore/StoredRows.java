@@ -1,5 +1,7 @@
 package io.aitta.backup.restore;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.Iterators;
 import com.google.common.collect.PeekingIterator;
 import com.google.common.primitives.Ints;
@@ -120,8 +122,9 @@ final class StoredRows implements TableLoader.SequentialSource {
         void write(int bucket, RowSink sink) throws IOException {
             var others = Iterators.peekingIterator(changed.read(bucket));
             RowSink merging = (key, row) -> {
-                while (others.hasNext() && Arrays.compareUnsigned(others.peek().key(), key) < 0) {
-                    var earlier = others.next();
+                while (others.hasNext()
+                        && Arrays.compareUnsigned(requireNonNull(others.peek()).key(), key) < 0) {
+                    var earlier = requireNonNull(others.next());
                     sink.put(earlier.key(), earlier.content());
                 }
                 sink.put(key, row);
@@ -192,8 +195,9 @@ final class StoredRows implements TableLoader.SequentialSource {
 
         private long sizeOf(ByteString key, PeekingIterator<RowSorter.Row> counted) {
             long rows = 0;
-            while (counted.hasNext() && RowLayout.keyIn(counted.peek().key()).equals(key)) {
-                rows += Ints.fromByteArray(counted.next().content());
+            while (counted.hasNext()
+                    && RowLayout.keyIn(requireNonNull(counted.peek()).key()).equals(key)) {
+                rows += Ints.fromByteArray(requireNonNull(counted.next()).content());
             }
             requireKeyOfRows(rows > 0);
             return rows;

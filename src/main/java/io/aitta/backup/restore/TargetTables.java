@@ -5,11 +5,13 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.collect.Maps;
 import io.aitta.backup.BackupException;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /** The tables and loads of the target at one time. Decides whether a restore may replace them; throws {@link BackupException}. */
 record TargetTables(RestoreTarget target, List<Table> loads, Map<String, Table> tables) {
@@ -21,6 +23,20 @@ record TargetTables(RestoreTarget target, List<Table> loads, Map<String, Table> 
 
     Table existing(String name) {
         return requireNonNull(tables.get(name));
+    }
+
+    /** Applications may rely on options that were set after the backup, such as keyspace notifications. */
+    void warnOfChangedOptions(Table restored, Consumer<String> warnings) {
+        TableOptions old = tables.getOrDefault(restored.getName(), restored).getOptions();
+        String changes = TableOptions.getDescriptor().getFields().stream()
+                .filter(option ->
+                        !old.getField(option).equals(restored.getOptions().getField(option)))
+                .map(option -> option.getName() + " was '" + old.getField(option) + "'")
+                .collect(Collectors.joining(", "));
+        if (!changes.isEmpty()) {
+            warnings.accept("table '" + restored.getName() + "' has the options of the backup again: " + changes
+                    + "; 'aitta table alter' changes options");
+        }
     }
 
     boolean hasTableOf(RestoreChoice choice) {

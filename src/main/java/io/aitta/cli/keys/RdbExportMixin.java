@@ -109,7 +109,8 @@ final class RdbExportMixin {
         boolean takesAll = command().tableOption().isEmpty() && chosen.equals(NumberedDatabases.FIRST);
         var names = takesAll ? NumberedDatabases.TABLES : List.of(chosen);
         var databases = new TreeMap<Integer, Table>();
-        TransferMixin.topologyOf(command()).getTablesList().stream()
+        var tables = TransferMixin.topologyOf(command()).getTablesList();
+        tables.stream()
                 .filter(table -> names.contains(table.getName()))
                 .forEach(table -> databases.put(names.indexOf(table.getName()), table));
         if (databases.isEmpty()) {
@@ -117,6 +118,15 @@ final class RdbExportMixin {
                     AittaException.Rejected.Kind.NOT_FOUND,
                     ErrorReason.TABLE_NOT_FOUND,
                     "there is no table " + Text.quote(chosen));
+        }
+        var others = tables.stream()
+                .map(Table::getName)
+                .filter(name -> !names.contains(name) && !name.startsWith("_"))
+                .toList();
+        if (takesAll && !others.isEmpty()) {
+            command()
+                    .warn("the file has only the databases 0 to 15; export these tables with --table: "
+                            + String.join(", ", others));
         }
         return databases;
     }

@@ -27,7 +27,7 @@ record LoadPlacement(TableInfo table, long bytes, Map<String, Long> available) {
                 "no node can take table '" + table.name() + "': all are down, are being drained or have the weight 0");
         var nodes = new ArrayList<>(usable);
         var partitions = place(nodes);
-        for (Optional<NodeId> full; (full = firstFull(nodes, partitions)).isPresent(); ) {
+        for (var full = firstFull(nodes, partitions); full.isPresent(); full = firstFull(nodes, partitions)) {
             NodeId node = full.get();
             nodes.removeIf(candidate -> candidate.id().equals(node));
             var without = nodes.isEmpty() ? List.<PartitionInfo>of() : place(nodes);

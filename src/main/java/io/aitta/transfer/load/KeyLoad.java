@@ -1,6 +1,5 @@
 package io.aitta.transfer.load;
 
-import com.google.common.collect.Iterables;
 import com.google.common.collect.Iterators;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
@@ -151,7 +150,7 @@ public final class KeyLoad implements AutoCloseable {
     private static RowSorter.Row join(RowSorter.Row first, Iterator<RowSorter.Row> rest) {
         var fragments = new ArrayList<byte[]>();
         fragments.add(first.content());
-        while (Iterables.getLast(fragments).length == FRAGMENT_BYTES) {
+        while (fragments.get(fragments.size() - 1).length == FRAGMENT_BYTES) {
             fragments.add(rest.next().content());
         }
         return new RowSorter.Row(first.key(), Bytes.concat(fragments.toArray(byte[][]::new)));

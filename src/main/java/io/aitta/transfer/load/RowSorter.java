@@ -1,5 +1,7 @@
 package io.aitta.transfer.load;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.collect.AbstractIterator;
 import com.google.common.collect.Iterators;
 import com.google.protobuf.UnsafeByteOperations;
@@ -139,9 +141,9 @@ public final class RowSorter implements RowSink, AutoCloseable {
 
             @Override
             public Row next() {
-                return !newer.hasNext() || older.hasNext() && ORDER.compare(older.peek(), newer.peek()) <= 0
-                        ? older.next()
-                        : newer.next();
+                boolean isOlderNext =
+                        !newer.hasNext() || older.hasNext() && ORDER.compare(older.peek(), newer.peek()) <= 0;
+                return requireNonNull(isOlderNext ? older.next() : newer.next());
             }
         };
     }

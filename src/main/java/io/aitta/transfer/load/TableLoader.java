@@ -3,7 +3,6 @@ package io.aitta.transfer.load;
 import static java.util.Objects.requireNonNull;
 
 import com.google.common.base.Ascii;
-import com.google.common.collect.Iterables;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
@@ -150,7 +149,7 @@ public final class TableLoader {
                 }
             });
             workers.forEach(adjacentGroups(expected.keySet(), threads), threads, group -> {
-                try (var source = open.apply(slotsOf(group.get(0)).span(slotsOf(Iterables.getLast(group))))) {
+                try (var source = open.apply(slotsOf(group.get(0)).span(slotsOf(group.get(group.size() - 1))))) {
                     group.forEach(partition ->
                             expected.put(partition.getPartition(), send(partition, progressOf(partition), source)));
                 } catch (IOException failure) {
@@ -173,10 +172,10 @@ public final class TableLoader {
         for (Partition partition : load.getPartitionsList()) {
             if (!complete.contains(partition.getPartition())) {
                 if (partition.getFirstSlot() != nextSlot
-                        || Iterables.getLast(groups).size() == maxSize) {
+                        || groups.get(groups.size() - 1).size() == maxSize) {
                     groups.add(new ArrayList<>());
                 }
-                Iterables.getLast(groups).add(partition);
+                groups.get(groups.size() - 1).add(partition);
                 nextSlot = partition.getLastSlot() + 1;
             }
         }

@@ -67,7 +67,7 @@ class ReadFreshnessTest {
 
     @Test
     void aPositionOfAnOlderTableWithTheSameNameIsIgnored() {
-        var header = RequestHeader.newBuilder().addSeen(position(5, 10, 2)).build();
+        var header = RequestHeader.newBuilder().addSeen(position(5, 10, 0)).build();
         assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
     }
 

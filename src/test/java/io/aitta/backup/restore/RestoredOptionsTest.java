@@ -13,6 +13,7 @@ import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,8 @@ class RestoredOptionsTest extends BackupFixture {
 
     @TempDir
     private Path root;
+
+    private List<String> warnings = List.of();
 
     @Test
     void aNewTableGetsEveryOption() throws IOException {
@@ -66,6 +69,7 @@ class RestoredOptionsTest extends BackupFixture {
                         .setRedisMode(RedisMode.REDIS_MODE_AUTO)
                         .setOrderedIndex(false)
                         .build());
+        assertThat(warnings).first().asString().contains("table 't'", "keyspace_events was 'Ex'");
     }
 
     /** Release 0.3.0 rejects a backup with an option that it does not know. */
@@ -83,7 +87,9 @@ class RestoredOptionsTest extends BackupFixture {
     }
 
     private TableOptions restoredOptions() throws IOException {
-        new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, now -> {}).run();
+        warnings = new Restore(BackupRepository.in(root), target, Restore.Options.DEFAULT, now -> {})
+                .run()
+                .warnings();
         return target.table("t").orElseThrow().getOptions();
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.reflect.Reflection;
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
 import io.aitta.cli.keys.EveryType;
@@ -26,6 +27,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BinaryOperator;
@@ -87,6 +89,34 @@ class LoadTest extends SingleNodeFixture {
         redis.run("FT.CREATE index PREFIX 1 doc SCHEMA t TAG");
         redis.run("HSET doc t x");
         assertThat(redis.run("FT.SEARCH index @t:{x} NOCONTENT")).hasToString("[1, doc]");
+    }
+
+    @Test
+    void redisClientsAreToldToRetryIfTheyWaitAtASwitchOrSelectADatabaseThatIsBeingLoaded() throws Exception {
+        try (var worker = new EveryType(aitta.redisAddress())) {
+            worker.run("SELECT " + TABLE);
+            var popped = CompletableFuture.supplyAsync(() -> worker.run("BLPOP jobs 0"));
+            Await.until(
+                    "the worker blocks",
+                    () -> redis.run("INFO clients").toString().contains("blocked_clients:1"));
+
+            run("table merge 7 --yes");
+
+            assertThatThrownBy(popped::join).hasMessageContaining("LOADING");
+        }
+
+        TableLoader.begin(
+                node,
+                request(LoadMode.LOAD_MODE_IF_EMPTY)
+                        .setTable("8")
+                        .setReplacesEpoch(0)
+                        .setDefinition(CreateTableRequest.newBuilder().setSinglePartition(true))
+                        .build(),
+                new TableLoader.Listener() {},
+                () -> false);
+        assertThatThrownBy(() -> redis.run("SELECT 8")).hasMessageStartingWith("LOADING");
+        run("table cancel-load 8");
+        redis.run("SELECT 8");
     }
 
     @Test

@@ -29,6 +29,7 @@ record TargetTables(RestoreTarget target, List<Table> loads, Map<String, Table> 
     void warnOfChangedOptions(Table restored, Consumer<String> warnings) {
         TableOptions old = tables.getOrDefault(restored.getName(), restored).getOptions();
         String changes = TableOptions.getDescriptor().getFields().stream()
+                .filter(old::hasField)
                 .filter(option ->
                         !old.getField(option).equals(restored.getOptions().getField(option)))
                 .map(option -> option.getName() + " was '" + old.getField(option) + "'")

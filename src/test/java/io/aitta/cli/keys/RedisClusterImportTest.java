@@ -58,13 +58,16 @@ class RedisClusterImportTest extends SingleNodeFixture {
             String export = "-t 7 export redis://127.0.0.1:" + valkey.address().getPort();
             var connections =
                     nodes.stream().map(node -> new RespClient(node.address())).toList();
+            try (var load = new MixedLoad(command -> callOwner(connections, command))) {
+                load.awaitMore(2_000);
+                try (var importer = new RunningCommand(shell, importing("-t 7 --follow"))) {
+                    importer.await("the snapshots are loaded", () -> Files.exists(directory.resolve("progress")));
+                    load.awaitMore(500);
+                }
+            }
+            // The first copy has replaced the table, which would have ended an earlier export.
             try (var exporter = new RunningCommand(shell, export + " --follow")) {
                 try (var load = new MixedLoad(command -> callOwner(connections, command))) {
-                    load.awaitMore(2_000);
-                    try (var importer = new RunningCommand(shell, importing("-t 7 --follow"))) {
-                        importer.await("the snapshots are loaded", () -> Files.exists(directory.resolve("progress")));
-                        load.awaitMore(500);
-                    }
                     try (var importer = new RunningCommand(shell, importing("-t 7 --follow --resume"))) {
                         awaitChange(importer, "{before-split}");
                         splitTable("7", 4);

@@ -276,7 +276,7 @@ class EndToEndChecksTest extends BackupFixture {
         put("t", "the old table", "still serves");
         var switching = restore(failingAt(FinishLoadRequest.class));
         assertThatThrownBy(switching::resume).hasMessage("interrupted");
-        assertThat(switching.warnings()).last().asString().contains("all of its tables except possibly ", "--resume");
+        assertThat(switching.warnings()).last().asString().contains("these may remain: ", "--resume");
         assertThat(content("t")).hasSize(4);
         dropTable("t");
 

@@ -645,7 +645,7 @@ final class CheckRules {
                     isCoordinator(partition)
                             ? "has lost all its replicas. It holds no keys, so it can be replaced: aitta partition recover "
                                     + partition.getTable() + " coordinator --unsafe"
-                            : "has lost all its replicas. Drop the table, and restore it from a backup (docs/operating/recovery.md)");
+                            : "has lost all its replicas. Restore the table from a backup with --overwrite (docs/operating/recovery.md)");
         } else if (isCoordinator(partition)) {
             about(
                     CHECK_VERDICT_CRITICAL,

@@ -259,7 +259,7 @@ public final class Restore {
             loads.switchAll();
         } catch (IOException | RuntimeException failure) {
             String state = isSwitching
-                    ? "it has replaced all of its tables except possibly " + String.join(", ", loads.notSwitched())
+                    ? "it has begun to replace tables, and these may remain: " + String.join(", ", loads.notSwitched())
                     : "no table was changed";
             warnings.add("the restore is incomplete: " + state + ". " + cleanUp(loads, choice, failure, hasRows));
             throw failure;

@@ -1,6 +1,7 @@
 package io.aitta.transfer.load;
 
 import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
 import io.aitta.proto.v1.AppendRunRequest;
 import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.DescribeLoadRequest;
@@ -50,7 +51,13 @@ public interface LoadTarget {
 
         @Override
         public TableLoad begin(BeginLoadRequest request) {
-            return stub().beginLoad(request);
+            try {
+                return stub().beginLoad(request);
+            } catch (AittaException.OutcomeUnknown lost) {
+                // The first attempt at a node has a short timeout, after which even a rejection counts as an unknown
+                // outcome.
+                return stub().beginLoad(request);
+            }
         }
 
         @Override

@@ -278,7 +278,7 @@
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
 
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>test</scope></dependency>
-    <!-- deploy/seed-search runs the simulators without Maven. -->
+    <!-- tools/seed-search runs the simulators without Maven. -->
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-testkit-typed_${scala.binary.version}</artifactId><scope>test</scope></dependency>
     <dependency>
@@ -598,7 +598,7 @@
       <properties><aitta.dist.phase>package</aitta.dist.phase></properties>
     </profile>
     <profile>
-      <!-- Sources, Javadoc and the SBOM, for deploy/release. -->
+      <!-- Sources, Javadoc and the SBOM, for tools/release. -->
       <id>release</id>
       <build>
         <plugins>
@@ -711,12 +711,12 @@
       <id>bench</id>
       <properties><aitta.tests>any() | none()</aitta.tests></properties>
       <dependencies>
-        <!-- etcd's gRPC stubs, for deploy/compare. The rest of jetcd needs Vert.x, and an older Netty than Lettuce does. -->
+        <!-- etcd's gRPC stubs, for tools/compare. The rest of jetcd needs Vert.x, and an older Netty than Lettuce does. -->
         <dependency>
           <groupId>io.etcd</groupId><artifactId>jetcd-grpc</artifactId><version>${jetcd.version}</version><scope>test</scope>
           <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
         </dependency>
-        <!-- For deploy/serial-cost, which runs this annotation processor itself. -->
+        <!-- For tools/serial-cost, which runs this annotation processor itself. -->
         <dependency><groupId>org.openjdk.jmh</groupId><artifactId>jmh-generator-annprocess</artifactId><version>${jmh.version}</version><scope>test</scope></dependency>
         <dependency>
           <!-- For the binding of the standard benchmark; what it brings along is older than ours. -->

@@ -4,7 +4,7 @@
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <!--
     The Java client alone, from the sources of the whole project: mvn -f client/pom.xml install
-    The profile 'release' adds sources and Javadoc, for deploy/release.
+    The profile 'release' adds sources and Javadoc, for tools/release.
   -->
   <modelVersion>4.0.0</modelVersion>
 

@@ -32,7 +32,7 @@ jobs:
       - name: Run the soak test
         env:
           TMPDIR: ${{ runner.temp }}
-        run: deploy/soak --time 45m
+        run: tools/soak --time 45m
       - name: Keep the samples and the logs of the nodes
         if: failure()
         uses: actions/upload-artifact@v4

@@ -1,4 +1,4 @@
-// The job queue of deploy/compare applications: node bullmq-jobs.cjs HOST PORT JOBS_IN_FLIGHT RAMP_MILLIS MILLIS
+// The job queue of tools/compare applications: node bullmq-jobs.cjs HOST PORT JOBS_IN_FLIGHT RAMP_MILLIS MILLIS
 // Each producer adds a job, and adds the next one when the worker has completed it. Jobs that complete during the ramp
 // are not counted. Prints the rate and the latencies as JSON, or exits with 1 at the first error.
 const { Queue, Worker } = require('bullmq');

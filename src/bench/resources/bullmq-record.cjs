@@ -1,4 +1,4 @@
-// For deploy/serial-cost: node bullmq-record.cjs SOCKET
+// For tools/serial-cost: node bullmq-record.cjs SOCKET
 // Runs one job on the Redis server at the Unix socket, and prints a line for each script that this took: the arguments
 // of EVAL in Base64, separated by commas.
 const { Queue, Worker } = require('bullmq');

@@ -46,11 +46,7 @@
   </dependencySets>
   <fileSets>
     <fileSet><directory>docs</directory></fileSet>
-    <fileSet>
-      <directory>deploy</directory>
-      <!-- These need the source tree. -->
-      <excludes><exclude>compare</exclude><exclude>kubernetes-trial</exclude><exclude>release</exclude><exclude>serial-cost</exclude><exclude>site</exclude><exclude>soak</exclude><exclude>upgrade-trial</exclude></excludes>
-    </fileSet>
+    <fileSet><directory>deploy</directory></fileSet>
     <fileSet>
       <directory>.</directory>
       <outputDirectory>/</outputDirectory>

@@ -6,7 +6,7 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a test method that {@code deploy/seed-search} runs with fresh seeds. The method takes its seeds from {@link Seeds#each},
+ * Marks a test method that {@code tools/seed-search} runs with fresh seeds. The method takes its seeds from {@link Seeds#each},
  * or is a jqwik property. It must need no other program, and must pass however little CPU time it gets.
  *
  * <p>The fast tier also runs the method, unless it has the tag {@code slow}. The slow tier leaves it to the search.

@@ -2,7 +2,7 @@ package io.aitta;
 
 /**
  * The tiers of tests; CONTRIBUTING.md says which test belongs where. A {@link Simulator} gets its further seeds from
- * {@code deploy/seed-search}, not from a tier. The nightly run is the slow tier with larger sizes.
+ * {@code tools/seed-search}, not from a tier. The nightly run is the slow tier with larger sizes.
  */
 public final class Tier {
     private Tier() {}

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Renders the chart with Helm, gives the result to a real API server, and compares it with the settings of a node. No
- * pod runs here; deploy/kubernetes-trial does that.
+ * pod runs here; tools/kubernetes-trial does that.
  */
 @Tag("packaging")
 @Timeout(300)

@@ -129,9 +129,10 @@ class ScriptsTest {
 
     private static List<Path> scripts() throws IOException {
         var scripts = new ArrayList<Path>();
-        try (Stream<Path> deployed = Files.walk(DeployFiles.DEPLOY)) {
+        try (Stream<Path> deployed = Files.walk(DeployFiles.DEPLOY);
+                Stream<Path> tools = Files.list(Path.of("tools"))) {
             var others = Stream.of(Path.of("aitta"), Path.of(".ci", "run"), Path.of(".ci", "coverage"));
-            var files = Stream.concat(deployed, others);
+            var files = Stream.of(deployed, tools, others).flatMap(paths -> paths);
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 if (Files.readString(file).startsWith("#!")) {
                     scripts.add(file);

@@ -20,7 +20,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * The application of deploy/kubernetes-trial: Jedis in Sentinel mode, with its default timeouts. It runs in a pod, and
+ * The application of tools/kubernetes-trial: Jedis in Sentinel mode, with its default timeouts. It runs in a pod, and
  * depends on Jedis only.
  *
  * <p>Usage: {@code write|verify HOST TABLE}. The working directory has {@code ca.crt} and {@code token}. {@code write}

@@ -40,7 +40,7 @@ final class NodeClasses {
     static String classPath() {
         return packagedJar()
                 .map(jar -> jar + ":" + TARGET.resolve("lib") + "/*")
-                // deploy/soak and deploy/upgrade-trial name the jar.
+                // tools/soak and tools/upgrade-trial name the jar.
                 .or(() -> Optional.ofNullable(System.getProperty("aitta.multijvm.classpath")))
                 // Surefire may replace the class path by a jar that refers to it. Its property has the real one.
                 .orElseGet(() -> System.getProperty("surefire.test.class.path", System.getProperty("java.class.path")));

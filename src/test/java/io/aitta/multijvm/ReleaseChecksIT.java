@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code deploy/release} checks before it builds, in a git repository with copies of the files that it reads. */
+/** What {@code tools/release} checks before it builds, in a git repository with copies of the files that it reads. */
 @Timeout(120)
 class ReleaseChecksIT {
     @TempDir
@@ -31,7 +31,7 @@ class ReleaseChecksIT {
         Files.createDirectories(dir.resolve("tree/client"));
         var result = shell(
                 """
-                (cd "$SOURCE" && cp -R pom.xml README.md CHANGELOG.md deploy docs "$TREE" && cp client/pom.xml "$TREE/client")
+                (cd "$SOURCE" && cp -R pom.xml README.md CHANGELOG.md deploy docs tools "$TREE" && cp client/pom.xml "$TREE/client")
                 git init -q && git add . && git commit -qm copy
                 """);
         assertThat(result.status()).as(result.err()).isZero();
@@ -39,7 +39,7 @@ class ReleaseChecksIT {
 
     @Test
     void allFilesNameOneVersion() {
-        var result = shell("deploy/release --check");
+        var result = shell("tools/release --check");
         assertThat(result.out()).as(result.err()).startsWith("version " + version + ", commit ");
         assertThat(result.status()).isZero();
     }
@@ -48,9 +48,9 @@ class ReleaseChecksIT {
     void aNewVersionInThePomNamesTheFilesThatMustFollow() throws IOException {
         Path pom = dir.resolve("tree/pom.xml");
         Files.writeString(pom, Files.readString(pom).replaceFirst("<version>[^<]+", "<version>99.0.0"));
-        assertRejected("deploy/release", "the tree is not clean", "pom.xml");
+        assertRejected("tools/release", "the tree is not clean", "pom.xml");
         assertRejected(
-                "git commit -qam raise && deploy/release",
+                "git commit -qam raise && tools/release",
                 "pom.xml has version 99.0.0, but:",
                 "client/pom.xml: the version is " + version,
                 "Chart.yaml: version is " + version,
@@ -62,14 +62,14 @@ class ReleaseChecksIT {
 
     @Test
     void aVersionIsReleasedFromOneCommitOnly() {
-        assertThat(shell("git tag v" + version + " && deploy/release --check").status())
+        assertThat(shell("git tag v" + version + " && tools/release --check").status())
                 .isZero();
-        assertRejected("git commit -qm later --allow-empty && deploy/release", "is on another commit");
+        assertRejected("git commit -qm later --allow-empty && tools/release", "is on another commit");
     }
 
     @Test
     void theReleaseScriptOverwritesNothing() {
-        assertRejected("deploy/release --output docs", "docs is not an empty directory");
+        assertRejected("tools/release --output docs", "docs is not an empty directory");
     }
 
     private void assertRejected(String script, String... messages) {

@@ -14,9 +14,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The program behind {@code deploy/soak}: a {@link SoakCluster}, and beside it the {@link SoakSimulators}. */
+/** The program behind {@code tools/soak}: a {@link SoakCluster}, and beside it the {@link SoakSimulators}. */
 @Command(
-        name = "deploy/soak",
+        name = "tools/soak",
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
@@ -30,7 +30,7 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "%nA lighter run, which takes a little more than one core:",
-            "  deploy/soak --time 45m --rate 40 --round 90s --faults 1 --simulators 5",
+            "  tools/soak --time 45m --rate 40 --round 90s --faults 1 --simulators 5",
             "%nEnvironment:",
             "  TMPDIR   where the run's directory is created. The logs and samples.csv stay there, and",
             "           after a failure also the nodes' data",

@@ -21,7 +21,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The program behind {@code deploy/upgrade-trial}, whose help describes the steps. Unlike {@link RollingUpgradeIT}, it
+ * The program behind {@code tools/upgrade-trial}, whose help describes the steps. Unlike {@link RollingUpgradeIT}, it
  * runs the real previous release, with that release's own libraries and command line.
  *
  * <p>A failed request fails its step, but the trial continues. After any other failure, the later steps are skipped.

@@ -24,9 +24,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The options of {@code deploy/seed-search}, and the life cycle of its workers. */
+/** The options of {@code tools/seed-search}, and the life cycle of its workers. */
 @Command(
-        name = "deploy/seed-search",
+        name = "tools/seed-search",
         sortOptions = false,
         usageHelpWidth = 100,
         description = {
@@ -38,8 +38,8 @@ import picocli.CommandLine.Spec;
         },
         footer = {
             "%nExamples:",
-            "  deploy/seed-search --time 1h",
-            "  deploy/seed-search --time 10m --only TurnSimulationTest",
+            "  tools/seed-search --time 1h",
+            "  tools/seed-search --time 10m --only TurnSimulationTest",
             "%nExit code: 0 if nothing was found, 1 if something was, 2 for a wrong option."
         })
 public final class SeedSearchCommand implements Callable<Integer> {

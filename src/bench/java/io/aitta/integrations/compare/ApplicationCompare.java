@@ -23,7 +23,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare applications}: {@link BullJobs} and {@link WebSessions} on each system, and then a report. */
+/** {@code tools/compare applications}: {@link BullJobs} and {@link WebSessions} on each system, and then a report. */
 @Command(
         name = "applications",
         sortOptions = false,

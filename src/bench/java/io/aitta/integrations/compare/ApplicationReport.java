@@ -10,7 +10,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The results of {@code deploy/compare applications}, as a table. */
+/** The results of {@code tools/compare applications}, as a table. */
 record ApplicationReport(Map<Contender, ApplicationMeasurement> measurements) {
     /** In the order of the columns and the bars. */
     static final List<Contender> SYSTEMS = List.of(Contender.AITTA_1, Contender.REDIS_1, Contender.KVROCKS_1);

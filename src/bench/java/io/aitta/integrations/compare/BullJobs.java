@@ -17,7 +17,7 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * @param port a Redis port
  */
 record BullJobs(int port) {
-    /** Where {@code deploy/compare} has installed the packages of {@code examples/bullmq}. */
+    /** Where {@code tools/compare} has installed the packages of {@code examples/bullmq}. */
     private static final Path MODULES = Path.of(System.getProperty("compare.modules", "node_modules"));
 
     private static final Path PROGRAM = Compare.HOME.resolve("src/bench/resources/bullmq-jobs.cjs");

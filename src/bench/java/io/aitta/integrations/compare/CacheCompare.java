@@ -25,7 +25,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * {@code deploy/compare cache}: whether a cache scales with the nodes. All nodes share one machine, so each gets the same
+ * {@code tools/compare cache}: whether a cache scales with the nodes. All nodes share one machine, so each gets the same
  * small CPU quota in place of a machine of its own. The CPU time of the busiest node shows whether that quota was the limit.
  */
 @Command(

@@ -18,9 +18,9 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** The program behind {@code deploy/compare}: a {@link Trial} of each {@link Contender}, and then a {@link Report}. */
+/** The program behind {@code tools/compare}: a {@link Trial} of each {@link Contender}, and then a {@link Report}. */
 @Command(
-        name = "deploy/compare",
+        name = "tools/compare",
         subcommands = {
             ApplicationCompare.class,
             LatencyCompare.class,

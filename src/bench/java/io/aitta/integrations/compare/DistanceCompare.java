@@ -18,7 +18,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare distance}: the latency of writes if each voter is in a site of its own. */
+/** {@code tools/compare distance}: the latency of writes if each voter is in a site of its own. */
 @Command(
         name = "distance",
         sortOptions = false,

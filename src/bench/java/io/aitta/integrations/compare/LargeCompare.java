@@ -20,7 +20,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare large}: a {@link LargeTrial} of Kvrocks and one of Aitta, and then a {@link LargeReport}. */
+/** {@code tools/compare large}: a {@link LargeTrial} of Kvrocks and one of Aitta, and then a {@link LargeReport}. */
 @Command(
         name = "large",
         sortOptions = false,

@@ -12,7 +12,7 @@ import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
 
-/** The results of {@code deploy/compare large}, as a table. */
+/** The results of {@code tools/compare large}, as a table. */
 record LargeReport(Map<Contender, LargeMeasurement> measurements) {
     /** In the order of the columns and the bars. */
     static final List<Contender> SYSTEMS = List.of(Contender.AITTA_1, Contender.KVROCKS_1);

@@ -30,7 +30,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare latency}: the tail latency far below saturation, with many keys and each server's default memory. */
+/** {@code tools/compare latency}: the tail latency far below saturation, with many keys and each server's default memory. */
 @Command(
         name = "latency",
         sortOptions = false,

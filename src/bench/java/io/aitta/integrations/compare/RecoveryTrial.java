@@ -21,7 +21,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare recovery}: the operations whose duration grows with a partition, and their rates. */
+/** {@code tools/compare recovery}: the operations whose duration grows with a partition, and their rates. */
 @Command(
         name = "recovery",
         sortOptions = false,

@@ -27,7 +27,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare regions}: voters in one region, learners in another, and both ways to move between them. */
+/** {@code tools/compare regions}: voters in one region, learners in another, and both ways to move between them. */
 @Command(
         name = "regions",
         sortOptions = false,

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /** The results of a comparison, as tables. A system without a measurement keeps its column, and is named as missing. */
 record Report(Map<Contender, Measurement> measurements) {
-    static final String BEGIN = "<!-- Start of what deploy/compare --update-docs writes. -->\n";
-    static final String END = "<!-- End of what deploy/compare --update-docs writes. -->\n";
+    static final String BEGIN = "<!-- Start of what tools/compare --update-docs writes. -->\n";
+    static final String END = "<!-- End of what tools/compare --update-docs writes. -->\n";
 
     static final String NOTHING = "–";
 

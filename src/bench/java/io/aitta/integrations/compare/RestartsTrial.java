@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisSentinelClient;
 
-/** {@code deploy/compare restarts}: how long writes pause in a rolling restart, and after a crash. */
+/** {@code tools/compare restarts}: how long writes pause in a rolling restart, and after a crash. */
 @Command(
         name = "restarts",
         sortOptions = false,

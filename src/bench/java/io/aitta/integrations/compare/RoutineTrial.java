@@ -24,7 +24,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.params.SetParams;
 import redis.clients.jedis.util.SafeEncoder;
 
-/** {@code deploy/compare routine}: what the routine work of a cluster does to the tail latency of its clients. */
+/** {@code tools/compare routine}: what the routine work of a cluster does to the tail latency of its clients. */
 @Command(
         name = "routine",
         sortOptions = false,

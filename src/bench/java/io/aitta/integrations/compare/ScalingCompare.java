@@ -20,7 +20,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * {@code deploy/compare scaling}: what a split takes off the busiest node. All nodes share one machine, so their maximum
+ * {@code tools/compare scaling}: what a split takes off the busiest node. All nodes share one machine, so their maximum
  * rate would say nothing. Both clusters get the same steady load instead.
  */
 @Command(

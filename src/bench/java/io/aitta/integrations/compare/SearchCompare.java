@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code deploy/compare search}: {@link DocumentLoads} and {@link VectorLoads} on each system, and then a report. */
+/** {@code tools/compare search}: {@link DocumentLoads} and {@link VectorLoads} on each system, and then a report. */
 @Command(
         name = "search",
         sortOptions = false,

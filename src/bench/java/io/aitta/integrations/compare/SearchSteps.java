@@ -15,7 +15,7 @@ import redis.clients.jedis.commands.ProtocolCommand;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * How {@code deploy/compare search} loads data into one server, and measures requests. The words of a command are
+ * How {@code tools/compare search} loads data into one server, and measures requests. The words of a command are
  * {@code byte[]}, or objects whose text is sent.
  *
  * @param minWarmUp the time for a JIT compiler, during which a rate can look level although it is not

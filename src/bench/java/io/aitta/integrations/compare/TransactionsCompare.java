@@ -17,7 +17,7 @@ import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code deploy/compare transactions}: what a transaction costs if its keys are in two partitions. */
+/** {@code tools/compare transactions}: what a transaction costs if its keys are in two partitions. */
 @Command(
         name = "transactions",
         sortOptions = false,

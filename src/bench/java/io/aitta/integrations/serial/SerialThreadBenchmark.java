@@ -21,7 +21,7 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
-/** The time of a partition's thread for one request. {@code deploy/serial-cost} runs it, with the JVM options of a node. */
+/** The time of a partition's thread for one request. {@code tools/serial-cost} runs it, with the JVM options of a node. */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)

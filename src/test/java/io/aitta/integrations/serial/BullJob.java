@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** The EVAL commands of one BullMQ job, as {@code deploy/serial-cost} has recorded them with {@code bullmq-record.cjs}. */
+/** The EVAL commands of one BullMQ job, as {@code tools/serial-cost} has recorded them with {@code bullmq-record.cjs}. */
 final class BullJob {
     private static final Supplier<List<byte[]>> RECORDED = Suppliers.memoize(BullJob::read);
 

@@ -57,12 +57,12 @@ export class KeyBrowser {
   }
 
   async #page() {
-    const turn = ++this.asked;
+    const sequence = ++this.asked;
     notice('keys', '', null);
     attribute(this.more, 'disabled', true);
     try {
       const response = await ask('scan', { ...this.query, ordered: true, after: this.next });
-      if (turn !== this.asked) {
+      if (sequence !== this.asked) {
         return; // Something else was asked meanwhile.
       }
       this.keys.push(...(response.keys ?? []));

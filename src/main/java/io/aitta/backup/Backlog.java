@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a {@link ShippingRound} has learned about the changes that the log still lacks. It holds only once the round's
+ * What a {@link ShippingPass} has learned about the changes that the log still lacks. It holds only once the pass's
  * batch is stored.
  *
  * @param lost the tables that must be attached again, because changes of theirs are missing from the log

@@ -2,8 +2,8 @@ package io.aitta.backup;
 
 import static io.aitta.backup.PartitionBackup.SEGMENT_BYTES;
 
-import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.BackupRepository.StartedRun;
 import io.aitta.backup.Manifest.LogSpan;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
@@ -127,7 +127,7 @@ public final class BackupCreator {
             throws IOException {
         var catalog = repository.catalog();
         catalog.unreadable().values().forEach(corrupt -> progress.warn(corrupt.getMessage() + "; it is ignored"));
-        var resumed = resume ? repository.resumable(catalog) : Optional.<Begun>empty();
+        var resumed = resume ? repository.resumable(catalog) : Optional.<StartedRun>empty();
         var begun = resumed.isPresent() ? resumed.get() : plan(catalog, startedMillis);
         if (!begun.scope().equals(scope)) {
             throw new BackupException("the interrupted backup had another --table or --tables-only; give the same,"
@@ -158,7 +158,7 @@ public final class BackupCreator {
         }
     }
 
-    private Begun plan(Catalog catalog, OptionalLong startedMillis) throws IOException {
+    private StartedRun plan(Catalog catalog, OptionalLong startedMillis) throws IOException {
         var logStart = endOfLog();
         // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
         long started = startedMillis.orElseGet(() -> source.now().toEpochMilli());
@@ -166,7 +166,7 @@ public final class BackupCreator {
         var tables = tablesIn(topology, scope);
         catalog.manifests().forEach(manifest -> repository.checkCluster(manifest.clusterId(), topology.getClusterId()));
         String directory = BackupRepository.newDirectory(catalog.newest() + 1);
-        return new Begun(
+        return new StartedRun(
                 directory,
                 topology.getClusterId(),
                 started,
@@ -178,7 +178,7 @@ public final class BackupCreator {
                 topology.getEpoch());
     }
 
-    private Optional<BackupLog.Mark> endOfLog() throws IOException {
+    private Optional<BackupLog.LogPosition> endOfLog() throws IOException {
         var log = repository.log();
         try {
             return log.head(log.list()).map(BackupLog.Head::mark);
@@ -206,7 +206,7 @@ public final class BackupCreator {
     }
 
     /** Returns the size of the tables in the stores of their primaries, as far as it is known. */
-    private long estimateSize(Begun begun) {
+    private long estimateSize(StartedRun begun) {
         var tables = begun.tables().stream().map(TableBackup::name).collect(Collectors.toSet());
         try {
             var partitions = source.partitionsWithLoad(begun.scope().table()).stream()
@@ -263,7 +263,7 @@ public final class BackupCreator {
         return !table.getName().startsWith("_");
     }
 
-    private Manifest copyUnlessOvertaken(Begun begun, Optional<Scope> copyFor) throws IOException {
+    private Manifest copyUnlessOvertaken(StartedRun begun, Optional<Scope> copyFor) throws IOException {
         try {
             return copy(begun, copyFor);
         } catch (BackupException | NoSuchFileException failure) {
@@ -273,7 +273,7 @@ public final class BackupCreator {
         }
     }
 
-    private Manifest copy(Begun begun, Optional<Scope> copyFor) throws IOException {
+    private Manifest copy(StartedRun begun, Optional<Scope> copyFor) throws IOException {
         List<TableBackup> copied;
         var pool = Executors.newFixedThreadPool(PARALLEL, work -> {
             var thread = new Thread(work, "aitta-backup");

@@ -144,7 +144,7 @@ public final class BackupLog {
     }
 
     /** The newest batch of the log at some moment, with the fields of its {@link Header} that a manifest needs. */
-    public record Mark(long batch, long group, long bytesBefore, long readMillis, long steadyMillis) {}
+    public record LogPosition(long batch, long group, long bytesBefore, long readMillis, long steadyMillis) {}
 
     /**
      * The end of the log.
@@ -174,8 +174,8 @@ public final class BackupLog {
             return listing.startOf(backup, newest);
         }
 
-        Mark mark() {
-            return new Mark(
+        LogPosition mark() {
+            return new LogPosition(
                     listing.last(), newest.group(), newest.bytesBefore(), newest.readMillis(), newest.steadyMillis());
         }
     }

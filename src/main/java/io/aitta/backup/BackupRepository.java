@@ -59,7 +59,7 @@ public final class BackupRepository implements Closeable {
      * @param logStart the newest batch of the log before the run began; empty if there was no log
      * @param topologyEpoch the epoch of the topology that the tables come from
      */
-    record Begun(
+    record StartedRun(
             String directory,
             String clusterId,
             long startedMillis,
@@ -67,9 +67,9 @@ public final class BackupRepository implements Closeable {
             Manifest.Scope scope,
             List<TableBackup> tables,
             BackupFormat format,
-            Optional<BackupLog.Mark> logStart,
+            Optional<BackupLog.LogPosition> logStart,
             long topologyEpoch) {
-        Begun {
+        StartedRun {
             format = format == null ? BackupFormat.SINGLE_FILE : format;
         }
 
@@ -244,16 +244,16 @@ public final class BackupRepository implements Closeable {
         return name(number) + "-" + HexFormat.of().formatHex(random);
     }
 
-    void begin(Begun begun) throws IOException {
+    void begin(StartedRun begun) throws IOException {
         ChecksummedJson.create(storage, begun.directory() + BEGUN, begun);
     }
 
     /** Returns the unfinished run that began last; empty if there is none, or if its format is no longer written. */
-    Optional<Begun> resumable(Catalog catalog) throws IOException {
-        Begun last = null;
+    Optional<StartedRun> resumable(Catalog catalog) throws IOException {
+        StartedRun last = null;
         for (String directory : catalog.unfinished()) {
             if (numberOf(directory) == catalog.newest() + 1 && storage.exists(directory + BEGUN)) {
-                var begun = ChecksummedJson.read(storage, directory + BEGUN, Begun.class);
+                var begun = ChecksummedJson.read(storage, directory + BEGUN, StartedRun.class);
                 last = last == null || begun.startedMillis() > last.startedMillis() ? begun : last;
             }
         }

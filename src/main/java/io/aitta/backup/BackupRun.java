@@ -2,7 +2,7 @@ package io.aitta.backup;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.backup.BackupRepository.Begun;
+import io.aitta.backup.BackupRepository.StartedRun;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.PartitionBackup.Copy;
 import io.aitta.proto.v1.Partition;
@@ -33,7 +33,7 @@ final class BackupRun {
     /** How often one table may be copied again because it was switched, before the backup fails. */
     static final int MAX_SWITCHES = 10;
 
-    private final Begun begun;
+    private final StartedRun begun;
     private final BackupSource source;
     private final BackupStorage storage;
     private final PartitionBackup copies;
@@ -50,7 +50,7 @@ final class BackupRun {
     private int copiesForCut;
 
     BackupRun(
-            Begun begun,
+            StartedRun begun,
             BackupSource source,
             BackupStorage storage,
             PartitionBackup copies,

@@ -56,10 +56,10 @@ public interface BackupSource {
     }
 
     /** Starts to read a partition of this table. */
-    Reading read(Table table, ReadPartitionRequest request);
+    PartitionRead read(Table table, ReadPartitionRequest request);
 
     /** A partition that is being read. Not thread-safe. */
-    interface Reading extends AutoCloseable {
+    interface PartitionRead extends AutoCloseable {
         /**
          * Waits up to {@code timeout} for the next record. Must not be called after the last record, which has
          * {@code end} set.
@@ -128,9 +128,9 @@ public interface BackupSource {
             }
 
             @Override
-            public Reading read(Table table, ReadPartitionRequest request) {
+            public PartitionRead read(Table table, ReadPartitionRequest request) {
                 PartitionStream stream = client.readPartition(request);
-                return new Reading() {
+                return new PartitionRead() {
                     @Override
                     public BackupRecord next(Duration timeout) {
                         return stream.next(timeout).orElseThrow();

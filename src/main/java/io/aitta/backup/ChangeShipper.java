@@ -21,9 +21,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends the cluster's new changes to a {@link BackupLog}, one batch in each round. The shipper's positions in the
+ * Appends the cluster's new changes to a {@link BackupLog}, one batch in each pass. The shipper's positions in the
  * binlogs advance only when a batch has been stored, and it rebuilds them from the log's newest group. So nothing is
- * lost if a round fails or the process is killed: the next round reads the same changes from the binlogs again.
+ * lost if a pass fails or the process is killed: the next pass reads the same changes from the binlogs again.
  *
  * <p>A table is <i>attached</i> when the shipper takes the current positions of its partitions. That happens at the
  * start of the log, when a binlog has lost changes that were not shipped or has another history, and when the log is
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * followed from its first log entry, and a new partition from the split in its parent's binlog. A table that was loaded is
  * attached without a gap, and recorded as a {@link TableSwitch}.
  *
- * <p>A {@link ShippingRound} reads the changes, {@link NextBatch} labels them, and {@link LogWriter} stores them. A broken
+ * <p>A {@link ShippingPass} reads the changes, {@link NextBatch} labels them, and {@link LogWriter} stores them. A broken
  * invariant ends the process before its batch is stored, so the log stays restorable.
  *
  * <p>One thread calls {@link #ship} and the methods that describe its work. Other threads may call {@code offer}.
@@ -44,7 +44,7 @@ final class ChangeShipper implements AutoCloseable {
     private final BackupRepository repository;
     private final LogWriter log;
     private final BackupSource source;
-    private final ShippingRound.Sources sources;
+    private final ShippingPass.Sources sources;
     private final Scope scope;
     private final Tuning tuning;
     private final Consumer<String> warnings;
@@ -74,14 +74,14 @@ final class ChangeShipper implements AutoCloseable {
         this.tuning = tuning;
         this.warnings = warnings;
         this.poller = new PartitionPoller(source, tuning.batchBytes(), tuning.maxAlwaysRead(), warnings);
-        this.sources = new ShippingRound.Sources(scope, poller, new LoggedIndexes(source), warnings);
+        this.sources = new ShippingPass.Sources(scope, poller, new LoggedIndexes(source), warnings);
     }
 
     LogWriter log() {
         return log;
     }
 
-    /** Whether the log has every write that was acknowledged before this shipper's first round. */
+    /** Whether the log has every write that was acknowledged before this shipper's first pass. */
     boolean hasCaughtUp() {
         return log.isWriting()
                 && log.timeOfNewest().isPresent()
@@ -131,9 +131,9 @@ final class ChangeShipper implements AutoCloseable {
     }
 
     /**
-     * Runs one round. If it throws anything but a broken invariant, it can be called again.
+     * Runs one pass. If it throws anything but a broken invariant, it can be called again.
      *
-     * @return whether more changes are known to be waiting, so that the next round should follow at once
+     * @return whether more changes are known to be waiting, so that the next pass should follow at once
      * @throws BackupException.Mismatch if the log belongs to another cluster or scope
      */
     boolean ship() throws IOException {
@@ -141,7 +141,7 @@ final class ChangeShipper implements AutoCloseable {
             return false;
         }
         // Take the time first, so that the batch has every table and every write from before it.
-        var time = RoundTime.read(source);
+        var time = ClockReading.read(source);
         Topology topology = source.topology();
         log.checkpoint().ifPresent(checkpoint -> checkSameBackup(checkpoint, topology));
         boolean isRolledBack = isRolledBack(topology);
@@ -154,7 +154,7 @@ final class ChangeShipper implements AutoCloseable {
             warnings.accept("the node that responded has an older topology than the log; is it cut off?");
             return false;
         }
-        return runRound(time, isRolledBack || log.isBroken());
+        return runPass(time, isRolledBack || log.isBroken());
     }
 
     private boolean becomeWriter() throws IOException {
@@ -162,27 +162,27 @@ final class ChangeShipper implements AutoCloseable {
         return log.becomeWriter();
     }
 
-    private boolean runRound(RoundTime time, boolean attachesAll) throws IOException {
+    private boolean runPass(ClockReading time, boolean attachesAll) throws IOException {
         var next = new NextBatch(log, scope, tuning, time, newestTopology);
         var found = List.copyOf(foundGaps);
-        var round = new ShippingRound(sources, log, backlog, next, attachesAll).read();
+        var pass = new ShippingPass(sources, log, backlog, next, attachesAll).read();
         var gaps = new ArrayList<>(found);
-        round.gap().ifPresent(gaps::add);
+        pass.gap().ifPresent(gaps::add);
         ClusterData offered = clusterData.get();
-        if (!gaps.isEmpty() || offered != null || next.isWorthStoring(round)) {
-            var batch = next.build(round, gaps, offered, RoundTime.monotonicMillis(source));
+        if (!gaps.isEmpty() || offered != null || next.isWorthStoring(pass)) {
+            var batch = next.build(pass, gaps, offered, ClockReading.monotonicMillis(source));
             if (log.append(batch, time) == LogWriter.Appended.OVERTAKEN) {
                 return true;
             }
             foundGaps.removeAll(found);
             clusterData.compareAndSet(offered, null);
-            next.step()
+            next.jump()
                     .ifPresent(jump -> warnings.accept("the cluster's clock has jumped from "
                             + Instant.ofEpochMilli(jump.fromMillis()) + " to " + Instant.ofEpochMilli(jump.toMillis())
                             + "; no change is lost, but check the clocks of the nodes"));
         }
-        backlog = round.backlog();
-        return round.hasMore();
+        backlog = pass.backlog();
+        return pass.hasMore();
     }
 
     private void checkSameBackup(Checkpoint checkpoint, Topology topology) {
@@ -202,7 +202,7 @@ final class ChangeShipper implements AutoCloseable {
             staleSinceMillis = OptionalLong.empty();
             return false;
         }
-        staleSinceMillis = OptionalLong.of(staleSinceMillis.orElse(RoundTime.monotonicMillis(source)));
+        staleSinceMillis = OptionalLong.of(staleSinceMillis.orElse(ClockReading.monotonicMillis(source)));
         var requests = new ArrayList<Request>();
         for (Table table : topology.getTablesList()) {
             var known = log.chain().tables().get(table.getName());
@@ -210,7 +210,7 @@ final class ChangeShipper implements AutoCloseable {
                 known.positions().forEach((partition, after) -> requests.add(new Request(table, partition, after)));
             }
         }
-        boolean isProven = RoundTime.monotonicMillis(source) - staleSinceMillis.getAsLong() >= STALE_TOPOLOGY_MILLIS
+        boolean isProven = ClockReading.monotonicMillis(source) - staleSinceMillis.getAsLong() >= STALE_TOPOLOGY_MILLIS
                 || poller.poll(requests).containsValue(new PartitionPoller.Lost());
         if (isProven) {
             warnings.accept("the cluster has an older state than the log; was its disk put back? The log continues"

@@ -1,7 +1,7 @@
 package io.aitta.backup;
 
 import io.aitta.backup.BackupLog.Head;
-import io.aitta.backup.LogBatch.ClockStep;
+import io.aitta.backup.LogBatch.ClockJump;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.kv.Evaluator;
 import java.util.ArrayList;
@@ -20,22 +20,22 @@ public record ClockPeriod(long firstBatch, long lastBatch, long fromMillis, long
     /** The difference up to which two clocks agree, and a change of the clock is no jump. The replicas use the same. */
     public static final long TOLERANCE_MILLIS = Evaluator.MAX_AHEAD_MILLIS;
 
-    /** The maximum number of steps in a checkpoint. The batches before these steps belong to no period. */
-    static final int MAX_STEPS = 1_000;
+    /** The maximum number of jumps in a checkpoint. The batches before these jumps belong to no period. */
+    static final int MAX_JUMPS = 1_000;
 
     /** The periods that still have batches in the log, in the order of the log. */
     public static List<ClockPeriod> of(Head head) {
         var periods = new ArrayList<ClockPeriod>();
-        var steps = head.checkpoint().steps();
+        var jumps = head.checkpoint().steps();
         long first = head.listing().first();
         long from = head.firstMillis();
-        for (ClockStep step : steps) {
-            if (step.batch() > first) {
-                if (steps.size() < MAX_STEPS || !step.equals(steps.get(0))) {
-                    periods.add(new ClockPeriod(first, step.batch() - 1, from, step.fromMillis(), step.behind()));
+        for (ClockJump jump : jumps) {
+            if (jump.batch() > first) {
+                if (jumps.size() < MAX_JUMPS || !jump.equals(jumps.get(0))) {
+                    periods.add(new ClockPeriod(first, jump.batch() - 1, from, jump.fromMillis(), jump.behind()));
                 }
-                first = step.batch();
-                from = step.toMillis();
+                first = jump.batch();
+                from = jump.toMillis();
             }
         }
         var newest = head.newest();

@@ -73,7 +73,7 @@ public final class ContinuousBackup implements AutoCloseable {
      * @param groupAge the age of a group at which the next batch starts a new group. A new group also starts when the
      *     group's size reaches {@code groupBytes}
      * @param idleInterval the time between batches while nothing changes
-     * @param maxAlwaysRead up to this many partitions, all are read in each round. With more partitions, those without
+     * @param maxAlwaysRead up to this many partitions, all are read in each pass. With more partitions, those without
      *     new log entries are skipped
      */
     record Tuning(long batchBytes, Duration groupAge, long groupBytes, Duration idleInterval, int maxAlwaysRead) {
@@ -541,7 +541,7 @@ public final class ContinuousBackup implements AutoCloseable {
         shipper.close();
     }
 
-    /** Passes on a few warnings a minute, because an outage would repeat them in each round and for each partition. */
+    /** Passes on a few warnings a minute, because an outage would repeat them in each pass and for each partition. */
     static final class Throttle implements Consumer<String> {
         private static final int PER_MINUTE = 5;
 

@@ -1,7 +1,7 @@
 package io.aitta.backup;
 
-import io.aitta.backup.BackupRepository.Begun;
 import io.aitta.backup.BackupRepository.Catalog;
+import io.aitta.backup.BackupRepository.StartedRun;
 import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.proto.v1.Table;
@@ -93,8 +93,9 @@ record FullBackups(BackupRepository repository, BackupSource source, Scope scope
                 .findFirst();
     }
 
-    private Optional<Begun> resumable(Scope ofBackup, List<Gap> gaps, Consumer<String> warnings) throws IOException {
-        Optional<Begun> interrupted;
+    private Optional<StartedRun> resumable(Scope ofBackup, List<Gap> gaps, Consumer<String> warnings)
+            throws IOException {
+        Optional<StartedRun> interrupted;
         try {
             interrupted = repository.resumable(repository.catalog());
         } catch (BackupException.Corrupt corrupt) {

@@ -60,7 +60,7 @@ public final class LogBatch {
      */
     public record Gap(long lastBatch, long fromMillis, long nextBatch, long toMillis, List<String> tables) {
         /** Whether the gap had ended when a backup began, so that the gap does not separate it from later batches. */
-        boolean precedes(Optional<BackupLog.Mark> backupStart, long startedMillis) {
+        boolean precedes(Optional<BackupLog.LogPosition> backupStart, long startedMillis) {
             if (nextBatch == 0) {
                 return backupStart.isPresent() || toMillis <= startedMillis;
             }
@@ -83,7 +83,7 @@ public final class LogBatch {
      * @param fromMillis the {@code readMillis} of the batch before
      * @param behind the {@code behind} of the batch before
      */
-    record ClockStep(long batch, long fromMillis, Map<String, Long> behind, long toMillis) {}
+    record ClockJump(long batch, long fromMillis, Map<String, Long> behind, long toMillis) {}
 
     /**
      * The state that the first batch of each group repeats, so that a reader need not read earlier groups.
@@ -94,7 +94,7 @@ public final class LogBatch {
      * @param switches the tables that were loaded, the oldest first. Release 0.4.0 has stored none
      */
     public record Checkpoint(
-            String clusterId, Scope scope, List<Gap> gaps, List<ClockStep> steps, List<TableSwitch> switches) {
+            String clusterId, Scope scope, List<Gap> gaps, List<ClockJump> steps, List<TableSwitch> switches) {
         public Checkpoint {
             steps = steps == null ? List.of() : steps;
             switches = switches == null ? List.of() : switches;

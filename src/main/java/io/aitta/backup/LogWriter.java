@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * batch is checked before it is stored. Other threads may call only the methods on the progress and the role.
  */
 final class LogWriter {
-    /** A writer that stands by takes over when the log has not grown in this many rounds. */
-    static final int QUIET_ROUNDS = 3;
+    /** A writer that stands by takes over when the log has not grown in this many passes. */
+    static final int QUIET_PASSES = 3;
 
     /** The number of failed attempts that are remembered. A forgotten attempt that was stored causes a short standby. */
     private static final int MAX_ATTEMPTS = 100;
@@ -58,8 +58,8 @@ final class LogWriter {
 
     private volatile Role role = Role.LOADING;
 
-    /** While standing by: for how many rounds the log has not grown. */
-    private int quietRounds;
+    /** While standing by: for how many passes the log has not grown. */
+    private int quietPasses;
 
     /** The intact batches of the log's newest group. */
     private LogChain chain = new LogChain();
@@ -68,7 +68,7 @@ final class LogWriter {
     private long nextSequence;
 
     /** By {@link LogBatch#id}, the times of this writer's newest stored batch, and of its attempts since. */
-    private final Map<Long, RoundTime> ownBatches = new HashMap<>();
+    private final Map<Long, ClockReading> ownBatches = new HashMap<>();
 
     private long firstBatch;
 
@@ -132,7 +132,7 @@ final class LogWriter {
     }
 
     /** When the newest batch was read; empty unless this process has written that batch. */
-    Optional<RoundTime> timeOfNewest() {
+    Optional<ClockReading> timeOfNewest() {
         return Optional.ofNullable(ownBatches.get(chain.newestId()));
     }
 
@@ -155,13 +155,13 @@ final class LogWriter {
                 .isEmpty();
     }
 
-    /** Reads the end of the log, unless another process is writing it. Returns whether this round may write. */
+    /** Reads the end of the log, unless another process is writing it. Returns whether this pass may write. */
     boolean becomeWriter() throws IOException {
         if (role == Role.STANDING_BY) {
             long next = log.list().last() + 1;
-            quietRounds = next == nextSequence ? quietRounds + 1 : 0;
+            quietPasses = next == nextSequence ? quietPasses + 1 : 0;
             nextSequence = next;
-            if (quietRounds < QUIET_ROUNDS) {
+            if (quietPasses < QUIET_PASSES) {
                 return false;
             }
         }
@@ -175,7 +175,7 @@ final class LogWriter {
             warnings.accept("the log in '" + repository.location() + "' has grown meanwhile, so another process"
                     + " follows into this location. This one stands by until the log stops growing");
         }
-        quietRounds = 0;
+        quietPasses = 0;
         role = isOfAnother ? Role.STANDING_BY : isBroken() ? Role.STARTING : Role.WRITING;
         return !isOfAnother;
     }
@@ -208,7 +208,7 @@ final class LogWriter {
     }
 
     /** If this throws an {@link IOException}, the batch may be stored all the same. */
-    Appended append(LogBatch batch, RoundTime time) throws IOException {
+    Appended append(LogBatch batch, ClockReading time) throws IOException {
         checkContinues(batch);
         // An attempt whose response was lost may be stored all the same, so remember it until the log has advanced.
         if (ownBatches.size() > MAX_ATTEMPTS) {

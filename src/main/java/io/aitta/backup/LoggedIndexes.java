@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
 final class LoggedIndexes {
 
     /** @param positions the table's binlog positions before the indexes were read */
-    private record Reading(long tableEpoch, Object positions, List<List<String>> indexes) {}
+    private record Cached(long tableEpoch, Object positions, List<List<String>> indexes) {}
 
     private final BackupSource source;
-    private final Map<String, Reading> last = new HashMap<>();
+    private final Map<String, Cached> last = new HashMap<>();
 
     LoggedIndexes(BackupSource source) {
         this.source = source;
@@ -40,7 +40,7 @@ final class LoggedIndexes {
             return before.indexes();
         }
         var indexes = source.indexesIfPossible(table);
-        last.put(table.getName(), new Reading(table.getCreatedEpoch(), positions, indexes));
+        last.put(table.getName(), new Cached(table.getCreatedEpoch(), positions, indexes));
         return before != null && isKnown && !Set.copyOf(indexes).containsAll(before.indexes())
                 ? before.indexes()
                 : indexes;

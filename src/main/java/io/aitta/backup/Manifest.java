@@ -2,7 +2,7 @@ package io.aitta.backup;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import io.aitta.backup.BackupLog.Mark;
+import io.aitta.backup.BackupLog.LogPosition;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Table;
@@ -49,7 +49,7 @@ public record Manifest(
      * @param end the newest batch when the backup was complete
      * @param topologyEpoch the epoch of the topology that the backup's tables come from
      */
-    public record LogSpan(Mark start, Mark end, long topologyEpoch) {}
+    public record LogSpan(LogPosition start, LogPosition end, long topologyEpoch) {}
 
     /**
      * What is backed up or restored.

@@ -2,7 +2,7 @@ package io.aitta.backup;
 
 import io.aitta.backup.ContinuousBackup.Tuning;
 import io.aitta.backup.LogBatch.Checkpoint;
-import io.aitta.backup.LogBatch.ClockStep;
+import io.aitta.backup.LogBatch.ClockJump;
 import io.aitta.backup.LogBatch.Gap;
 import io.aitta.backup.LogBatch.Header;
 import io.aitta.backup.LogBatch.LoggedTable;
@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Labels the changes of a round with their time and their place in the log, and decides when a group begins. The cluster's
- * clock is compared with the monotonic one, and each jump is recorded as a {@link ClockStep}. Valid until the log changes.
+ * Labels the changes of a pass with their time and their place in the log, and decides when a group begins. The cluster's
+ * clock is compared with the monotonic one, and each jump is recorded as a {@link ClockJump}. Valid until the log changes.
  */
 final class NextBatch {
     /** The maximum number of gaps in a checkpoint. Beyond it, the two oldest gaps are combined into one. */
@@ -35,12 +35,12 @@ final class NextBatch {
     private final LogChain chain;
     private final Scope scope;
     private final Tuning tuning;
-    private final RoundTime time;
+    private final ClockReading time;
     private final Topology topology;
-    private final Optional<ClockStep> step;
+    private final Optional<ClockJump> jump;
     private final long steadyMillis;
 
-    NextBatch(LogWriter log, Scope scope, Tuning tuning, RoundTime time, Topology topology) {
+    NextBatch(LogWriter log, Scope scope, Tuning tuning, ClockReading time, Topology topology) {
         this.log = log;
         this.chain = log.chain();
         this.scope = scope;
@@ -50,10 +50,10 @@ final class NextBatch {
         long now = time.cluster();
         // If another process has written the newest batch, only a jump backward can be seen.
         var earlier = log.timeOfNewest();
-        this.step = chain.newest()
+        this.jump = chain.newest()
                 .filter(last -> earlier.map(time::hasJumpedSince)
                         .orElse(now < last.readMillis() - ClockPeriod.TOLERANCE_MILLIS))
-                .map(last -> new ClockStep(log.nextSequence(), last.readMillis(), last.behind(), now));
+                .map(last -> new ClockJump(log.nextSequence(), last.readMillis(), last.behind(), now));
         this.steadyMillis = chain.newest().map(Header::steadyMillis).orElse(now)
                 + time.after()
                 - earlier.orElse(time).after();
@@ -68,40 +68,40 @@ final class NextBatch {
     }
 
     /** The jump of the clock since the newest batch, if there was one. */
-    Optional<ClockStep> step() {
-        return step;
+    Optional<ClockJump> jump() {
+        return jump;
     }
 
     /** When the current {@link ClockPeriod} began. */
     long periodMillis() {
-        var steps = steps();
-        return steps.isEmpty() ? 0 : steps.get(steps.size() - 1).toMillis();
+        var jumps = jumps();
+        return jumps.isEmpty() ? 0 : jumps.get(jumps.size() - 1).toMillis();
     }
 
     /**
-     * Whether to write a batch in this round. A batch with changes is always followed by another one, even an empty
+     * Whether to write a batch in this pass. A batch with changes is always followed by another one, even an empty
      * one, because its changes may be newer than its {@code readMillis}, and cannot be restored by time until a
      * later batch covers them.
      */
-    boolean isWorthStoring(ShippingRound.Result round) {
+    boolean isWorthStoring(ShippingPass.Result pass) {
         Header last = chain.newest().orElseThrow();
-        return step.isPresent()
-                || !round.changes().isEmpty()
-                || !round.followed().equals(chain.tables())
+        return jump.isPresent()
+                || !pass.changes().isEmpty()
+                || !pass.followed().equals(chain.tables())
                 || !last.streams().isEmpty()
-                || !last.behind().equals(round.behind())
+                || !last.behind().equals(pass.behind())
                 // The first batch of a process starts the steady clock again.
                 || log.timeOfNewest().isEmpty()
                 || steadyMillis - last.steadyMillis() >= tuning.idleInterval().toMillis();
     }
 
-    /** @param monotonicMillis the time at which the round's reads had ended */
-    LogBatch build(ShippingRound.Result round, List<Gap> gaps, @Nullable ClusterData offered, long monotonicMillis)
+    /** @param monotonicMillis the time at which the pass's reads had ended */
+    LogBatch build(ShippingPass.Result pass, List<Gap> gaps, @Nullable ClusterData offered, long monotonicMillis)
             throws IOException {
         var group = chain.ofGroup()
                 .filter(first -> gaps.isEmpty()
-                        && step.isEmpty()
-                        && round.switches().equals(log.switches())
+                        && jump.isEmpty()
+                        && pass.switches().equals(log.switches())
                         // Each process begins a group, because the steady clock stands still between scheduled
                         // runs.
                         && log.timeOfNewest().isPresent()
@@ -116,21 +116,21 @@ final class NextBatch {
                 time.cluster(),
                 time.cluster() + monotonicMillis - time.before() + 1,
                 steadyMillis,
-                round.behind(),
+                pass.behind(),
                 topology.getEpoch(),
                 chain.bytes(),
-                group.isEmpty() ? Optional.of(nextCheckpoint(gaps, round.switches())) : Optional.empty(),
-                group.isEmpty() || !round.followed().equals(chain.tables())
-                        ? Optional.of(round.followed().values().stream()
+                group.isEmpty() ? Optional.of(nextCheckpoint(gaps, pass.switches())) : Optional.empty(),
+                group.isEmpty() || !pass.followed().equals(chain.tables())
+                        ? Optional.of(pass.followed().values().stream()
                                 .map(table -> new LoggedTable(
                                         table.definition(), table.attachedIn(), new TreeMap<>(table.positions())))
                                 .toList())
                         : Optional.empty(),
                 Optional.ofNullable(offered),
-                round.changes().stream().map(Changes::stream).toList());
+                pass.changes().stream().map(Changes::stream).toList());
         var body = ByteBuffer.allocate(
-                round.changes().stream().mapToInt(read -> read.frames().length).sum());
-        round.changes().forEach(read -> body.put(read.frames()));
+                pass.changes().stream().mapToInt(read -> read.frames().length).sum());
+        pass.changes().forEach(read -> body.put(read.frames()));
         return LogBatch.of(header, body.array());
     }
 
@@ -147,12 +147,12 @@ final class NextBatch {
         var ended = switches.stream().filter(switched -> !switched.isCurrent()).toList();
         var kept = new ArrayList<>(switches);
         kept.removeAll(ended.subList(0, Math.max(0, ended.size() - MAX_ENDED_SWITCHES)));
-        return new Checkpoint(topology.getClusterId(), scope, gaps, steps(), kept);
+        return new Checkpoint(topology.getClusterId(), scope, gaps, jumps(), kept);
     }
 
-    private List<ClockStep> steps() {
-        var steps = new ArrayList<>(log.checkpoint().map(Checkpoint::steps).orElse(List.of()));
-        step.ifPresent(steps::add);
-        return steps.subList(Math.max(0, steps.size() - ClockPeriod.MAX_STEPS), steps.size());
+    private List<ClockJump> jumps() {
+        var jumps = new ArrayList<>(log.checkpoint().map(Checkpoint::steps).orElse(List.of()));
+        jump.ifPresent(jumps::add);
+        return jumps.subList(Math.max(0, jumps.size() - ClockPeriod.MAX_JUMPS), jumps.size());
     }
 }

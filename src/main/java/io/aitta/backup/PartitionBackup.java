@@ -1,6 +1,6 @@
 package io.aitta.backup;
 
-import io.aitta.backup.BackupRepository.Begun;
+import io.aitta.backup.BackupRepository.StartedRun;
 import io.aitta.backup.ChunkReader.Summary;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Segment;
@@ -98,7 +98,7 @@ final class PartitionBackup {
     /**
      * Copies what earlier runs of this backup have not copied yet. Each segment is read back, which verifies it.
      */
-    Copy copy(Begun begun, Table table, Partition partition) throws IOException {
+    Copy copy(StartedRun begun, Table table, Partition partition) throws IOException {
         var copy = new Copy(begun, table, partition);
         copy.run();
         return copy;
@@ -144,7 +144,7 @@ final class PartitionBackup {
 
     /** The backup of one partition. For one thread at a time. */
     final class Copy implements CutAligner.File {
-        private final Begun begun;
+        private final StartedRun begun;
         private final Table table;
         private final int partition;
         private final CopyState state;
@@ -158,7 +158,7 @@ final class PartitionBackup {
         private long lastRecordNanos;
         private int retries;
 
-        Copy(Begun begun, Table table, Partition partition) {
+        Copy(StartedRun begun, Table table, Partition partition) {
             this.begun = begun;
             this.table = table;
             this.partition = partition.getPartition();
@@ -337,7 +337,7 @@ final class PartitionBackup {
             }
         }
 
-        private BackupRecord receive(BackupSource.Reading reading) {
+        private BackupRecord receive(BackupSource.PartitionRead reading) {
             BackupRecord record = reading.next(timeout.silence());
             lastRecordNanos = System.nanoTime();
             retries = 0;

@@ -50,7 +50,7 @@ public final class ScheduledBackup {
     /** What this run has added to the log. */
     private record Shipped(long bytes, List<Increment.Table> tables) {}
 
-    /** The pause after a round without progress, as a multiple of the first pause of a full backup. */
+    /** The pause after a pass without progress, as a multiple of the first pause of a full backup. */
     private static final int PAUSE_FACTOR = 5;
 
     private final BackupRepository repository;
@@ -246,7 +246,7 @@ public final class ScheduledBackup {
     }
 
     /**
-     * Ships at least one round, and until every partition has been read to where its binlog ended at first.
+     * Ships at least one pass, and until every partition has been read to where its binlog ended at first.
      *
      * @return false if another process writes the log
      */

@@ -62,8 +62,8 @@ final class BenchLoop {
 
     /** Returns when a batch is due. Clients are staggered, so that operations are spread evenly over time. */
     private long due(long batch) {
-        double turns = (double) batch * plan.clients() + client;
-        return span.begin() + (long) (turns * plan.batch() / plan.rate() * 1e9);
+        double position = (double) batch * plan.clients() + client;
+        return span.begin() + (long) (position * plan.batch() / plan.rate() * 1e9);
     }
 
     /** Returns the number of operations that were due after the warm-up and before {@code now} but have not started. */

@@ -11,7 +11,7 @@ import java.util.OptionalLong;
 
 /**
  * Bounds the attempts of one operation, in number and in time. An attempt that misses a lock or a row is rolled back, and
- * a trial guesses what else the operation needs. The guessing ends after {@link Guessing#tries}, or after a fifth of the time limit:
+ * a trial guesses what else the operation needs. The guessing ends after {@link Reconnaissance#tries}, or after a fifth of the time limit:
  *
  * <ul>
  *   <li>For rows, the later attempts wait for each missing row instead of being rolled back: see {@link WaitingAttempt}.

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  *       a {@link WaitingAttempt} runs on another thread.
  *   <li>{@link #finish} returns one log entry, with the outcomes and each partition's write set. Its commit is the
  *       commit of the transactions, also of those that only read (rule 6).
- *   <li>{@link #applied} begins the next turn, whose Steps deliver the write sets and release the locks.
+ *   <li>{@link #applied} begins the next turn, whose lock requests deliver the write sets and release the locks.
  * </ol>
  *
  * <p>After any call, the caller must call {@link #proceed} and send the messages that it returns. While
@@ -61,7 +61,7 @@ public final class Coordinator {
 
     private final RowReader store;
     private final EvaluatorSettings settings;
-    private final Guessing guessing;
+    private final Reconnaissance reconnaissance;
     private final Participants participants;
     private final StoredWriteSets stored;
     private final LogClock clock;
@@ -78,7 +78,7 @@ public final class Coordinator {
     private @Nullable SessionTable sessions;
 
     /**
-     * Loads the stored write sets, which the first Steps deliver again. The caller must {@link #close} the coordinator.
+     * Loads the stored write sets, which the first lock requests deliver again. The caller must {@link #close} the coordinator.
      *
      * @param store reads the newest rows of the coordinator's own store
      * @param term the Raft term of this primary
@@ -91,8 +91,8 @@ public final class Coordinator {
             long term,
             EvaluatorSettings settings,
             Supplier<SlotMap> partitions,
-            Guessing guessing) {
-        this.guessing = guessing;
+            Reconnaissance reconnaissance) {
+        this.reconnaissance = reconnaissance;
         this.store = store;
         this.settings = settings;
         var writeSets = StoredWriteSets.read(store);
@@ -128,7 +128,8 @@ public final class Coordinator {
         clock.advanceToMicros(nowMicros);
         sessions.evictUnused(clock.millis());
         var capacity = new EntryBuilder.Capacity(maxBytes, maxOperations);
-        state = new Evaluating(new Turn(requests, capacity, tail, clock, sessions, participants, settings, guessing));
+        state = new Evaluating(
+                new Turn(requests, capacity, tail, clock, sessions, participants, settings, reconnaissance));
     }
 
     /**
@@ -144,7 +145,7 @@ public final class Coordinator {
             state = new Evaluated(evaluating.turn);
         }
         if (!linger.holdsBack(nanos())) {
-            participants.addSteps(messages, nanos());
+            participants.addLockRequests(messages, nanos());
         }
         writeSetMemory.set(participants.unacknowledgedBytes());
         return messages;
@@ -198,13 +199,13 @@ public final class Coordinator {
     /** Takes the one response to a message that {@link #proceed} has returned. */
     public void onResponse(TurnMessage.Response response) {
         var turn = state instanceof Evaluating evaluating ? evaluating.turn : null;
-        if (response instanceof TurnMessage.Stepped stepped) {
-            if (participants.onStepped(stepped, nanos())) {
+        if (response instanceof TurnMessage.LockResponse lockResponse) {
+            if (participants.onLockResponse(lockResponse, nanos())) {
                 requireNonNull(turn, "locks are granted outside of an evaluation")
-                        .onGranted(stepped);
+                        .onGranted(lockResponse);
             }
-        } else if (response.request() instanceof TurnMessage.SendStep step) {
-            participants.onFailure(step, ((TurnMessage.Failed) response).why(), nanos());
+        } else if (response.request() instanceof TurnMessage.SendLockRequest lockRequest) {
+            participants.onFailure(lockRequest, ((TurnMessage.Failed) response).why(), nanos());
         } else if (turn != null) {
             Invariant.checkKind(
                     response, response instanceof TurnMessage.RowsRead || response instanceof TurnMessage.Failed);

@@ -6,7 +6,7 @@ import java.util.OptionalLong;
  * Decides whether the coordinator waits a moment for its next batch before it releases the locks of a committed turn.
  *
  * <p>Under load, a lane sends its next batch as soon as it has the outcomes of the previous one. If the coordinator
- * waits for that batch, one Step delivers the write set and takes the new locks. Otherwise each partition commits two entries in
+ * waits for that batch, one lock request delivers the write set and takes the new locks. Otherwise each partition commits two entries in
  * a row. But if no batch comes, requests for the locked keys have waited in vain. So the coordinator lingers only after a
  * series of quick batches, and each disappointment doubles the length that the series must have. Not thread-safe.
  */
@@ -32,7 +32,7 @@ final class Linger {
 
     /**
      * A batch is quick if it begins within this time after the previous commit. That is half of the previous turn, which
-     * is about what a Step that only releases would take.
+     * is about what a lock request that only releases would take.
      */
     private long quickNanos;
 
@@ -43,7 +43,7 @@ final class Linger {
     }
 
     void onBatch(long nowNanos) {
-        // A late batch that finds the Steps still held back has been worth the wait.
+        // A late batch that finds the lock requests still held back has been worth the wait.
         boolean isQuick = committedNanos.isPresent() && (series >= requiredSeries || isEarly(nowNanos));
         series = isQuick ? series + 1 : 0;
         committedNanos = OptionalLong.empty();
@@ -52,7 +52,7 @@ final class Linger {
         }
     }
 
-    /** Whether the Steps that only release locks must wait. The caller must ask again soon. */
+    /** Whether the lock requests that only release locks must wait. The caller must ask again soon. */
     boolean holdsBack(long nowNanos) {
         if (committedNanos.isEmpty() || series < requiredSeries) {
             return false;

@@ -3,10 +3,10 @@ package io.aitta.coordinator;
 import io.aitta.common.Invariant;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
-import io.aitta.coordinator.TurnMessage.SendStep;
+import io.aitta.coordinator.TurnMessage.SendLockRequest;
 import io.aitta.kv.rows.SlotRanges;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepOutcome;
+import io.aitta.proto.record.v1.LockOutcome;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.Optional;
@@ -14,8 +14,8 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the coordinator's primary knows about one partition, from turn to turn. A partition has one Step in flight, so
- * responses need no ordering. Every Step carries the partition's write set until one is acknowledged (rule 4).
+ * What the coordinator's primary knows about one partition, from turn to turn. A partition has one lock request in flight, so
+ * responses need no ordering. Every lock request carries the partition's write set until one is acknowledged (rule 4).
  */
 final class Participant {
 
@@ -49,20 +49,20 @@ final class Participant {
      */
     private long lockedIn = NO_LOCKS;
 
-    /** The locks that the current turn waits for, as a Step without a turn and a write set. */
-    private @Nullable Step wanted;
+    /** The locks that the current turn waits for, as a lock request without a turn and a write set. */
+    private @Nullable LockRequest wanted;
 
     /** The newest turn to which the partition has granted locks, and the recovery epoch of all its grants. */
     private @Nullable TurnNumber grantedTurn;
 
     private long grantEpoch;
 
-    private @Nullable SendStep inFlight;
+    private @Nullable SendLockRequest inFlight;
     private long sentNanos;
     private OptionalLong pausedUntilNanos = OptionalLong.empty();
     private long roundTripNanos;
 
-    /** Why the last Step has failed; null if it has not. */
+    /** Why the last lock request has failed; null if it has not. */
     private @Nullable String failure;
 
     private @Nullable Outage outage;
@@ -71,7 +71,7 @@ final class Participant {
         this.id = id;
     }
 
-    void want(Step locks) {
+    void want(LockRequest locks) {
         Invariant.check(wanted == null, "a turn asks for locks while it waits for others");
         wanted = locks;
     }
@@ -95,7 +95,7 @@ final class Participant {
         return writes != null;
     }
 
-    /** Whether a Step is in flight or due, now or after a pause. */
+    /** Whether a lock request is in flight or due, now or after a pause. */
     boolean isBusy(TurnNumber turn) {
         return inFlight != null || wanted != null || mustRelease(turn);
     }
@@ -104,32 +104,33 @@ final class Participant {
         return lockedIn != NO_LOCKS && lockedIn < turn.getCounter();
     }
 
-    /** The Step to send now, if any. A Step without keys only releases the locks of earlier turns (rule 3). */
-    Optional<SendStep> nextStep(TurnNumber turn, long nowNanos) {
+    /** The lock request to send now, if any. A lock request without keys only releases the locks of earlier turns (rule 3). */
+    Optional<SendLockRequest> nextLockRequest(TurnNumber turn, long nowNanos) {
         if (inFlight != null || !isBusy(turn) || pausedUntilNanos.orElse(nowNanos) - nowNanos > 0) {
             return Optional.empty();
         }
-        var step = wanted == null ? Step.newBuilder() : wanted.toBuilder();
+        var lockRequest = wanted == null ? LockRequest.newBuilder() : wanted.toBuilder();
         if (wanted != null) {
             mayHoldLocksOf(turn.getCounter());
         }
         if (writes != null) {
-            step.setWrites(writes);
+            lockRequest.setWrites(writes);
         }
         pausedUntilNanos = OptionalLong.empty();
         sentNanos = nowNanos;
-        inFlight = new SendStep(id, step.setTurn(turn).build());
+        inFlight = new SendLockRequest(id, lockRequest.setTurn(turn).build());
         return Optional.of(inFlight);
     }
 
     /**
-     * Handles the response to the Step in flight.
+     * Handles the response to the lock request in flight.
      *
      * @param slots what the partition owns according to the topology; null if the topology lacks the partition
      * @return whether the response grants the locks that the current turn waits for
      */
-    boolean onOutcome(SendStep sent, StepOutcome outcome, TurnNumber turn, @Nullable SlotRange slots, long nowNanos) {
-        if (outcome.getStatus() == StepOutcome.Status.FENCED) {
+    boolean onOutcome(
+            SendLockRequest sent, LockOutcome outcome, TurnNumber turn, @Nullable SlotRange slots, long nowNanos) {
+        if (outcome.getStatus() == LockOutcome.Status.FENCED) {
             onFailure(
                     sent,
                     "it follows a coordinator of term " + outcome.getTurn().getTerm() + ", and this one has term "
@@ -140,24 +141,27 @@ final class Participant {
         endAttempt(sent);
         failure = null;
         roundTripNanos = nowNanos - sentNanos;
-        var step = sent.step();
-        if (writes != null && step.hasWrites() && step.getWrites().getTurn().equals(writes.getTurn())) {
+        var lockRequest = sent.lockRequest();
+        if (writes != null
+                && lockRequest.hasWrites()
+                && lockRequest.getWrites().getTurn().equals(writes.getTurn())) {
             writes = null;
         }
-        boolean isForWanted =
-                wanted != null && asksForLocks(step) && step.getTurn().equals(turn);
-        if (isForWanted && outcome.getStatus() == StepOutcome.Status.MOVED
+        boolean isForWanted = wanted != null
+                && asksForLocks(lockRequest)
+                && lockRequest.getTurn().equals(turn);
+        if (isForWanted && outcome.getStatus() == LockOutcome.Status.MOVED
                 || outage != null && !SlotRanges.decode(outcome.getSlots()).equals(slots)) {
-            // The partition stays marked as locked, so Steps without keys find out when the split is complete.
+            // The partition stays marked as locked, so lock requests without keys find out when the split is complete.
             markDown("it is being split", nowNanos);
             pause(nowNanos);
             return false;
         }
         outage = null;
-        if (lockedIn < step.getTurn().getCounter()) {
+        if (lockedIn < lockRequest.getTurn().getCounter()) {
             lockedIn = NO_LOCKS;
         }
-        boolean grants = isForWanted && outcome.getStatus() == StepOutcome.Status.GRANTED;
+        boolean grants = isForWanted && outcome.getStatus() == LockOutcome.Status.GRANTED;
         return grants && acceptGrant(turn, RecoveryEpochs.ofRevision(outcome.getRevision()), nowNanos);
     }
 
@@ -173,8 +177,11 @@ final class Participant {
         return true;
     }
 
-    private static boolean asksForLocks(Step step) {
-        return step.getKeysCount() > 0 || step.hasAll() || step.getWatchedCount() > 0 || step.getSessionsCount() > 0;
+    private static boolean asksForLocks(LockRequest lockRequest) {
+        return lockRequest.getKeysCount() > 0
+                || lockRequest.hasAll()
+                || lockRequest.getWatchedCount() > 0
+                || lockRequest.getSessionsCount() > 0;
     }
 
     void onFailure(TurnMessage sent, String why, long nowNanos) {
@@ -184,7 +191,7 @@ final class Participant {
     }
 
     private void endAttempt(TurnMessage sent) {
-        Invariant.check(sent == inFlight, "a Step that is not in flight gets a response");
+        Invariant.check(sent == inFlight, "a lock request that is not in flight gets a response");
         inFlight = null;
     }
 
@@ -199,7 +206,7 @@ final class Participant {
         return Math.max(MIN_WAIT_NANOS, Math.min(3 * roundTripNanos, MAX_WAIT_NANOS));
     }
 
-    /** Stops waiting for locks. The outage ends when the partition acknowledges a Step. */
+    /** Stops waiting for locks. The outage ends when the partition acknowledges a lock request. */
     void markDown(String why, long nowNanos) {
         wanted = null;
         mayHoldLocksOf(0);

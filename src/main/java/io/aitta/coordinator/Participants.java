@@ -1,8 +1,8 @@
 package io.aitta.coordinator;
 
 import io.aitta.common.SlotMap;
-import io.aitta.coordinator.TurnMessage.SendStep;
-import io.aitta.coordinator.TurnMessage.Stepped;
+import io.aitta.coordinator.TurnMessage.LockResponse;
+import io.aitta.coordinator.TurnMessage.SendLockRequest;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.List;
@@ -12,9 +12,9 @@ import java.util.function.Supplier;
 
 /**
  * The partitions of a table, as the coordinator's primary sees them during its term. It numbers the turns. There is
- * always a current turn, which may have no operations yet: its Steps release the locks of the turns before it.
+ * always a current turn, which may have no operations yet: its lock requests release the locks of the turns before it.
  *
- * <p>Invariant: the current turn ends only when its log entry is committed. Otherwise a Step of the next turn could
+ * <p>Invariant: the current turn ends only when its log entry is committed. Otherwise a lock request of the next turn could
  * release locks whose write set is still to come. Not thread-safe.
  */
 final class Participants {
@@ -55,20 +55,20 @@ final class Participants {
         turn = turn.toBuilder().setCounter(turn.getCounter() + 1).build();
     }
 
-    /** Handles a partition's request for a Step. Its locks may be those of an earlier primary's unfinished turn. */
-    void onStepWanted(int partition) {
+    /** Handles a partition's request for a lock request. Its locks may be those of an earlier primary's unfinished turn. */
+    void onUnlockWanted(int partition) {
         of(partition).mayHoldLocksOf(0);
     }
 
-    /** Adds the Steps that are due to {@code messages}. */
-    void addSteps(List<TurnMessage> messages, long nowNanos) {
+    /** Adds the lock requests that are due to {@code messages}. */
+    void addLockRequests(List<TurnMessage> messages, long nowNanos) {
         for (var participant : byId.values()) {
-            participant.nextStep(turn, nowNanos).ifPresent(messages::add);
+            participant.nextLockRequest(turn, nowNanos).ifPresent(messages::add);
         }
     }
 
     /** Returns whether the response grants the locks that the current turn waits for. */
-    boolean onStepped(Stepped response, long nowNanos) {
+    boolean onLockResponse(LockResponse response, long nowNanos) {
         int partition = response.request().partition();
         var participant = of(partition);
         boolean wasDown = participant.outage() != null;
@@ -78,8 +78,8 @@ final class Participants {
         return grants;
     }
 
-    void onFailure(SendStep step, String why, long nowNanos) {
-        of(step.partition()).onFailure(step, why, nowNanos);
+    void onFailure(SendLockRequest request, String why, long nowNanos) {
+        of(request.partition()).onFailure(request, why, nowNanos);
     }
 
     /** Whether a partition that was down has responded since the last call. */
@@ -102,7 +102,7 @@ final class Participants {
         return bytes;
     }
 
-    /** Whether some partition has a Step in flight, or needs one. */
+    /** Whether some partition has a lock request in flight, or needs one. */
     boolean isBusy() {
         return byId.values().stream().anyMatch(participant -> participant.isBusy(turn));
     }

@@ -51,57 +51,57 @@ final class RowFetcher {
     }
 
     /** Adds a locked row to the turn's copy. Returns false if the partition is down, or the time is up. */
-    boolean fetch(Holding holding, byte[] rowKey) {
+    boolean fetch(LockSet lockSet, byte[] rowKey) {
         var key = UnsafeByteOperations.unsafeWrap(rowKey);
         return send(
-                holding,
-                holding.wantedRows
+                lockSet,
+                lockSet.wantedRows
                         .beginningWith(key)
-                        .orElseGet(() -> new Read(List.of(key), readAhead(holding, rowKey, rowKey))));
+                        .orElseGet(() -> new Read(List.of(key), readAhead(lockSet, rowKey, rowKey))));
     }
 
-    /** Like {@link #fetch(Holding, byte[])}, for the beginning of a locked range: at least one row, if there is any. */
-    boolean fetch(Holding holding, Range range) {
-        return send(holding, holding.wantedRows.beginningWith(range).orElseGet(() -> {
+    /** Like {@link #fetch(LockSet, byte[])}, for the beginning of a locked range: at least one row, if there is any. */
+    boolean fetch(LockSet lockSet, Range range) {
+        return send(lockSet, lockSet.wantedRows.beginningWith(range).orElseGet(() -> {
             var ranges =
-                    readAhead(holding, range.from().toByteArray(), range.to().toByteArray());
+                    readAhead(lockSet, range.from().toByteArray(), range.to().toByteArray());
             ranges.add(0, range.inOneResponse());
             return new Read(List.of(), ranges);
         }));
     }
 
     /** The unknown locked rows just before {@code from}, and from {@code to} on. */
-    private List<Range> readAhead(Holding holding, byte[] from, byte[] to) {
+    private List<Range> readAhead(LockSet lockSet, byte[] from, byte[] to) {
         var ranges = new ArrayList<Range>(3);
         // Useless rows must not displace the rows that a trial has found.
-        if (roundTrips.count(holding.participant.id) < ROUND_TRIPS_BEFORE_READ_AHEAD || rows.copy.isHalfFull()) {
+        if (roundTrips.count(lockSet.participant.id) < ROUND_TRIPS_BEFORE_READ_AHEAD || rows.copy.isHalfFull()) {
             return ranges;
         }
         int count = Math.max(1, Math.min(READ_AHEAD_ROWS, READ_AHEAD_BYTES / rows.copy.averageRowBytes()));
-        holding.lockedAround(from).ifPresent(locked -> {
+        lockSet.lockedAround(from).ifPresent(locked -> {
             Range.of(rows.copy.gapStart(from, locked.from()), from, true, count).ifPresent(ranges::add);
             Range.of(to, rows.copy.gapEnd(to, locked.to()), false, count).ifPresent(ranges::add);
         });
         return ranges;
     }
 
-    private boolean send(Holding holding, Read read) {
+    private boolean send(LockSet lockSet, Read read) {
         long leftNanos = nanosLeft.getAsLong();
-        if (leftNanos <= 0 || holding.outage() != null) {
+        if (leftNanos <= 0 || lockSet.outage() != null) {
             return false;
         }
-        var message = holding.messageFor(read);
+        var message = lockSet.messageFor(read);
         if (!source.isLocal(message.partition(), message.index())) {
             roundTrips.add(message.partition());
         }
         var response = source.read(message, Math.min(leftNanos, message.timeoutNanos()));
         if (response instanceof TurnMessage.RowsRead found) {
             rows.copy.evictIfFull();
-            holding.receive(read, found.rows(), rows.copy, clock.getAsLong());
+            lockSet.receive(read, found.rows(), rows.copy, clock.getAsLong());
             claimMemory.run();
-            return holding.outage() == null;
+            return lockSet.outage() == null;
         } else if (nanosLeft.getAsLong() > 0) {
-            holding.fail(((TurnMessage.Failed) response).why(), clock.getAsLong());
+            lockSet.fail(((TurnMessage.Failed) response).why(), clock.getAsLong());
         }
         return false;
     }

@@ -75,7 +75,7 @@ final class Turn {
     private final SessionTable sessions;
     private final Participants participants;
     private final TimeLimit timeLimit;
-    private final Guessing guessing;
+    private final Reconnaissance reconnaissance;
     private final TurnRows rows;
     private final TurnRunner runner;
     private final EntryBuilder entry;
@@ -99,8 +99,8 @@ final class Turn {
             SessionTable sessions,
             Participants participants,
             EvaluatorSettings settings,
-            Guessing guessing) {
-        this.guessing = guessing;
+            Reconnaissance reconnaissance) {
+        this.reconnaissance = reconnaissance;
         this.clock = clock;
         this.sessions = sessions;
         this.participants = participants;
@@ -117,7 +117,7 @@ final class Turn {
 
     // ---- responses ----------------------------------------------------------------------------------------------
 
-    void onGranted(TurnMessage.Stepped response) {
+    void onGranted(TurnMessage.LockResponse response) {
         Invariant.check(!(state instanceof Waiting), "a partition grants locks during an attempt");
         rows.onGranted(response);
         clock.raiseToMicros(response.outcome().getTimeMicros());
@@ -187,7 +187,7 @@ final class Turn {
                 var deadlines = cursor.request().deadlines();
                 var deadline =
                         deadlines.isEmpty() ? OptionalLong.empty() : OptionalLong.of(deadlines.get(cursor.position()));
-                return new Fetching(new Attempts(operation, guessing.tries(), timeLimit, deadline));
+                return new Fetching(new Attempts(operation, reconnaissance.tries(), timeLimit, deadline));
             }
         } while (cursor.advance());
         return new Complete();
@@ -195,8 +195,8 @@ final class Turn {
 
     private Verdict runInternal(Operation operation) {
         var outcome = Outcome.newBuilder();
-        if (operation.hasStepWanted()) {
-            participants.onStepWanted(operation.getStepWanted().getPartition());
+        if (operation.hasUnlockWanted()) {
+            participants.onUnlockWanted(operation.getUnlockWanted().getPartition());
             outcome.setMarker(true);
         } else if (operation.hasRemoveExpired()) {
             outcome.setRemoveExpired(RemoveExpiredOutcome.getDefaultInstance());
@@ -235,7 +235,7 @@ final class Turn {
                     attempts.operation,
                     attempts.trialNanos(),
                     reruns <= MAX_LOCK_MISSES ? batch.remaining() : Stream.empty(),
-                    guessing);
+                    reconnaissance);
         }
         return new Fetching(attempts);
     }

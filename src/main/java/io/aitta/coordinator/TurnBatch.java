@@ -18,10 +18,10 @@ import java.util.stream.Stream;
  */
 final class TurnBatch {
     /** The place of an operation: the position of its request, and its position in that request. */
-    private record Place(int request, int operation) {}
+    private record Position(int request, int operation) {}
 
     /** The operations that have not been {@linkplain #take taken}, in order. Empty stands for a malformed operation. */
-    private final Map<Place, Optional<TurnOperation>> declared = new LinkedHashMap<>();
+    private final Map<Position, Optional<TurnOperation>> declared = new LinkedHashMap<>();
 
     private final List<Request> requests;
     private final TurnRows rows;
@@ -46,7 +46,7 @@ final class TurnBatch {
                     return;
                 }
                 var decoded = TurnOperation.decode(operations.get(position), seeds.nextLong());
-                declared.put(new Place(request, position), decoded);
+                declared.put(new Position(request, position), decoded);
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);
                     rows.copy.raiseCapacity(Operations.maxBytes(operation.operation()));
@@ -70,7 +70,7 @@ final class TurnBatch {
         return declared.values().stream().flatMap(Optional::stream).filter(operation -> !operation.isInternal());
     }
 
-    private static Place placeOf(RequestCursor cursor) {
-        return new Place(cursor.responses().size(), cursor.position());
+    private static Position placeOf(RequestCursor cursor) {
+        return new Position(cursor.responses().size(), cursor.position());
     }
 }

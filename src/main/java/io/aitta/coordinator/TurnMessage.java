@@ -1,9 +1,9 @@
 package io.aitta.coordinator;
 
+import io.aitta.proto.record.v1.LockOutcome;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.RowsRequest;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepOutcome;
 
 /**
  * A request from the coordinator to a partition of its table. The caller must report exactly one {@link Response} for
@@ -22,11 +22,11 @@ public sealed interface TurnMessage {
     }
 
     /** For the partition's primary, as an operation without a write session. */
-    record SendStep(int partition, Step step) implements TurnMessage {
+    record SendLockRequest(int partition, LockRequest lockRequest) implements TurnMessage {
         /** Allows for a network that carries only one megabyte a second. */
         @Override
         public long timeoutNanos() {
-            return TIMEOUT_NANOS + 1_000L * step.getSerializedSize();
+            return TIMEOUT_NANOS + 1_000L * lockRequest.getSerializedSize();
         }
     }
 
@@ -38,8 +38,8 @@ public sealed interface TurnMessage {
         TurnMessage request();
     }
 
-    /** @param index the committed log entry that has the Step's effects */
-    record Stepped(SendStep request, StepOutcome outcome, long index) implements Response {}
+    /** @param index the committed log entry that has the lock request's effects */
+    record LockResponse(SendLockRequest request, LockOutcome outcome, long index) implements Response {}
 
     record RowsRead(ReadRows request, Rows rows) implements Response {}
 

@@ -29,7 +29,7 @@ record TurnOperation(Operation operation, List<ByteString> keys, @Nullable Sessi
      */
     static Optional<TurnOperation> decode(byte[] encoded, long seed) {
         return Operations.decode(encoded)
-                .filter(operation -> !operation.hasPoll() && !operation.hasStep())
+                .filter(operation -> !operation.hasPoll() && !operation.hasLock())
                 .map(operation ->
                         new TurnOperation(seeded(operation, seed), Operations.keysOf(operation), sessionOf(operation)));
     }
@@ -69,7 +69,7 @@ record TurnOperation(Operation operation, List<ByteString> keys, @Nullable Sessi
 
     /** Whether the operation concerns the coordinator itself, and none of the table's keys. */
     boolean isInternal() {
-        return operation.hasStepWanted()
+        return operation.hasUnlockWanted()
                 || operation.hasRemoveExpired()
                 || operation.hasCancel()
                 || operation.hasMarker();

@@ -38,7 +38,7 @@ final class TurnReader implements RowReader {
     /** Null except during a {@link WaitingAttempt}. */
     private @Nullable RowFetcher fetcher;
 
-    /** @param hints see {@link Guessing#hints} */
+    /** @param hints see {@link Reconnaissance#hints} */
     TurnReader(TurnRows rows, IntFunction<Optional<RowReader>> hints) {
         this.rows = rows;
         this.hints = hints;
@@ -65,23 +65,23 @@ final class TurnReader implements RowReader {
 
     @Override
     public byte @Nullable [] get(byte[] key) {
-        var holding = rows.holdingOfRow(key);
-        int wantedBefore = holding.wantedRows.size();
+        var lockSet = rows.holdingOfRow(key);
+        int wantedBefore = lockSet.wantedRows.size();
         byte[] row = rows.copy.get(key);
-        if (row == null && holding.needLockOf(key) && fetcher != null && fetcher.fetch(holding, key)) {
+        if (row == null && lockSet.needLockOf(key) && fetcher != null && fetcher.fetch(lockSet, key)) {
             row = requireNonNull(rows.copy.get(key), "a response lacks its first row");
         }
-        if (!rows.note(holding, row != null)) {
-            holding.wantedRows.add(key);
-            guess(holding.wantedRows.size() > wantedBefore);
-            return hint(holding, replica -> replica.get(key)).orElse(null);
+        if (!rows.note(lockSet, row != null)) {
+            lockSet.wantedRows.add(key);
+            guess(lockSet.wantedRows.size() > wantedBefore);
+            return hint(lockSet, replica -> replica.get(key)).orElse(null);
         }
-        return row == RowCopy.ABSENT ? null : row;
+        return row == FetchedRows.ABSENT ? null : row;
     }
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-        var holding = rows.holdingOfRow(from);
+        var lockSet = rows.holdingOfRow(from);
         long[] seenRows = {0};
         long[] seenBytes = {0};
         BiPredicate<byte[], byte[]> counting = (key, row) -> {
@@ -90,30 +90,30 @@ final class TurnReader implements RowReader {
             return visitor.test(key, row);
         };
         var visit = rows.copy.visit(from, to, reverse, counting);
-        while (visit instanceof RowCopy.Visit.Missing missing) {
+        while (visit instanceof FetchedRows.Visit.Missing missing) {
             var range = new WantedRows.Range(
                     UnsafeByteOperations.unsafeWrap(missing.from()),
                     UnsafeByteOperations.unsafeWrap(missing.to()),
                     reverse,
                     Math.max(FIRST_ROWS, Ints.saturatedCast(GROWTH * seenRows[0])),
                     Math.max(FIRST_BYTES, GROWTH * seenBytes[0]));
-            if (!holding.needLockOf(from, to) || fetcher == null || !fetcher.fetch(holding, range)) {
-                rows.note(holding, false);
-                return guess(holding, range, visitor);
+            if (!lockSet.needLockOf(from, to) || fetcher == null || !fetcher.fetch(lockSet, range)) {
+                rows.note(lockSet, false);
+                return guess(lockSet, range, visitor);
             }
             visit = rows.copy.visit(missing.from(), missing.to(), reverse, counting);
         }
-        rows.note(holding, true);
-        return ((RowCopy.Visit.Ended) visit).isStopped();
+        rows.note(lockSet, true);
+        return ((FetchedRows.Visit.Ended) visit).isStopped();
     }
 
     /** Wants at least as many rows of a range as the visitor takes from the hints. */
-    private boolean guess(Holding holding, WantedRows.Range range, BiPredicate<byte[], byte[]> visitor) {
-        guess(holding.wantedRows.add(range));
+    private boolean guess(LockSet lockSet, WantedRows.Range range, BiPredicate<byte[], byte[]> visitor) {
+        guess(lockSet.wantedRows.add(range));
         int[] taken = {0};
         try {
             return hint(
-                            holding,
+                            lockSet,
                             replica -> replica.visit(
                                     range.from().toByteArray(),
                                     range.to().toByteArray(),
@@ -125,15 +125,15 @@ final class TurnReader implements RowReader {
                     .orElse(false);
         } finally {
             if (taken[0] > range.rows()) {
-                holding.wantedRows.extend(range, taken[0]);
+                lockSet.wantedRows.extend(range, taken[0]);
             }
         }
     }
 
     /** Reads from this node's replica. Empty if there is none, if its rows are not in memory, or if the result is null. */
-    private <T> Optional<T> hint(Holding holding, Function<RowReader, @Nullable T> read) {
+    private <T> Optional<T> hint(LockSet lockSet, Function<RowReader, @Nullable T> read) {
         try {
-            return hints.apply(holding.participant.id).map(read);
+            return hints.apply(lockSet.participant.id).map(read);
         } catch (NotCached cold) {
             return Optional.empty();
         }

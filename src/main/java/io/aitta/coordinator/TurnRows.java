@@ -6,8 +6,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.coordinator.TurnMessage.LockResponse;
 import io.aitta.coordinator.TurnMessage.ReadRows;
-import io.aitta.coordinator.TurnMessage.Stepped;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.proto.record.v1.Change;
@@ -47,8 +47,8 @@ final class TurnRows {
     /** Fixed for the turn, because no lock spans a split. */
     private final SlotMap slotMap;
 
-    private final Map<Integer, Holding> holdings = new TreeMap<>();
-    final RowCopy copy = new RowCopy();
+    private final Map<Integer, LockSet> lockSets = new TreeMap<>();
+    final FetchedRows copy = new FetchedRows();
 
     /** The partitions that the current operation has used. */
     private final BitSet used = new BitSet();
@@ -75,7 +75,7 @@ final class TurnRows {
     List<PartitionIndex> lockedAt() {
         var positions = new ArrayList<PartitionIndex>(2);
         for (int partition = used.nextSetBit(0); partition >= 0; partition = used.nextSetBit(partition + 1)) {
-            long index = holdingOf(partition).lockIndex();
+            long index = lockSetOf(partition).lockIndex();
             positions.add(PartitionIndex.newBuilder()
                     .setPartition(partition)
                     .setIndex(index)
@@ -87,34 +87,34 @@ final class TurnRows {
     // ---- needs --------------------------------------------------------------------------------------------------
 
     boolean needKey(ByteString key) {
-        var holding = holdingOf(key);
-        return note(holding, holding.needKey(key));
+        var lockSet = lockSetOf(key);
+        return note(lockSet, lockSet.needKey(key));
     }
 
     /** Needs all keys of every partition that owns some of these slots. */
     boolean needSlots(SlotRange slots) {
         boolean isMet = true;
         for (int partition : partitionsOf(slots)) {
-            var holding = holdingOf(partition);
-            isMet &= note(holding, holding.needAll());
+            var lockSet = lockSetOf(partition);
+            isMet &= note(lockSet, lockSet.needAll());
         }
         return isMet;
     }
 
     /** Needs the lock of a watched key, and its partition's comparison: see {@link #hasChanged}. */
     boolean needWatch(WatchedKey watched) {
-        var holding = holdingOf(watched.getKey());
-        boolean hasKey = holding.needKey(watched.getKey());
-        boolean hasWatch = holding.needWatch(watched);
-        return note(holding, hasKey && hasWatch);
+        var lockSet = lockSetOf(watched.getKey());
+        boolean hasKey = lockSet.needKey(watched.getKey());
+        boolean hasWatch = lockSet.needWatch(watched);
+        return note(lockSet, hasKey && hasWatch);
     }
 
     /** Needs the lock of an operation's first key, and what that key's partition has in the write session. */
     boolean needSession(ByteString firstKey, SessionRecord session) {
-        var holding = holdingOf(firstKey);
-        boolean hasKey = holding.needKey(firstKey);
-        boolean hasSession = holding.needSession(session);
-        return note(holding, hasKey && hasSession);
+        var lockSet = lockSetOf(firstKey);
+        boolean hasKey = lockSet.needKey(firstKey);
+        boolean hasSession = lockSet.needSession(session);
+        return note(lockSet, hasKey && hasSession);
     }
 
     /** Needs the locks for a change. An operation can write a key that it has neither declared nor read. */
@@ -125,19 +125,19 @@ final class TurnRows {
     }
 
     /** Records that the current operation uses a partition, and returns {@code isMet}. */
-    boolean note(Holding holding, boolean isMet) {
-        used.set(holding.participant.id);
-        var outage = holding.outage();
+    boolean note(LockSet lockSet, boolean isMet) {
+        used.set(lockSet.participant.id);
+        var outage = lockSet.outage();
         if (!isMet && outage != null) {
-            unavailable = new Unavailable(holding.participant.id, outage.sinceNanos(), outage.why());
+            unavailable = new Unavailable(lockSet.participant.id, outage.sinceNanos(), outage.why());
         }
         return isMet;
     }
 
     /** Whether further operations should be left to the next turn, so that no partition is locked as a whole. */
     boolean hasManyKeys() {
-        for (var holding : holdings.values()) {
-            if (holding.hasManyKeys()) {
+        for (var lockSet : lockSets.values()) {
+            if (lockSet.hasManyKeys()) {
                 return true;
             }
         }
@@ -146,36 +146,36 @@ final class TurnRows {
 
     /** Whether some lock is needed that {@link #proceed} has not obtained yet. */
     boolean wantsLocks() {
-        return holdings.values().stream().anyMatch(Holding::wantsLocks);
+        return lockSets.values().stream().anyMatch(LockSet::wantsLocks);
     }
 
     /** Prepares for a {@link WaitingAttempt}, whose thread must not look up a {@link Participant}. */
     void detach() {
-        slotMap.ranges().keySet().forEach(this::holdingOf);
+        slotMap.ranges().keySet().forEach(this::lockSetOf);
     }
 
     /** Tells the participants what a {@link WaitingAttempt} has found. */
     void reportOutages() {
-        holdings.values().forEach(Holding::reportOutage);
+        lockSets.values().forEach(LockSet::reportOutage);
     }
 
     // ---- requests and responses ---------------------------------------------------------------------------------
 
     /**
-     * Asks for what is needed: it adds reads to {@code messages}, and has the participants send Steps.
+     * Asks for what is needed: it adds reads to {@code messages}, and has the participants send lock requests.
      *
      * @param fetchesRows false to ask only for locks
      */
     void proceed(List<TurnMessage> messages, boolean fetchesRows, long nowNanos) {
-        for (var holding : holdings.values()) {
-            holding.proceed(fetchesRows, nowNanos).ifPresent(messages::add);
+        for (var lockSet : lockSets.values()) {
+            lockSet.proceed(fetchesRows, nowNanos).ifPresent(messages::add);
         }
     }
 
     /** Whether a partition has not yet responded to what {@link #proceed} has asked for. */
     boolean isWaiting() {
-        for (var holding : holdings.values()) {
-            if (holding.isWaiting()) {
+        for (var lockSet : lockSets.values()) {
+            if (lockSet.isWaiting()) {
                 return true;
             }
         }
@@ -183,12 +183,13 @@ final class TurnRows {
     }
 
     boolean awaitsLocks() {
-        return holdings.values().stream().anyMatch(Holding::awaitsLocks);
+        return lockSets.values().stream().anyMatch(LockSet::awaitsLocks);
     }
 
-    void onGranted(Stepped response) {
+    void onGranted(LockResponse response) {
         var outcome = response.outcome();
-        holdingOf(response.request().partition()).onGranted(response.request().step(), outcome, response.index(), copy);
+        lockSetOf(response.request().partition())
+                .onGranted(response.request().lockRequest(), outcome, response.index(), copy);
     }
 
     /**
@@ -197,39 +198,39 @@ final class TurnRows {
      * @param rows null if the read has failed
      */
     void onRead(ReadRows read, @Nullable Rows rows, long nowNanos) {
-        var holding = holdings.get(read.partition());
-        if (holding != null) {
-            holding.onRead(read, rows, copy, nowNanos);
+        var lockSet = lockSets.get(read.partition());
+        if (lockSet != null) {
+            lockSet.onRead(read, rows, copy, nowNanos);
         }
     }
 
     /** Stops fetching in advance. An operation that needs one of these rows asks for it again. */
     void forgetWantedRows() {
-        holdings.values().forEach(holding -> holding.wantedRows.clear());
+        lockSets.values().forEach(lockSet -> lockSet.wantedRows.clear());
     }
 
     // ---- what the partitions have said --------------------------------------------------------------------------
 
     /** Whether a key may have changed between WATCH and its lock. */
     boolean hasChanged(WatchedKey watched) {
-        return holdingOf(watched.getKey()).hasChanged(watched);
+        return lockSetOf(watched.getKey()).hasChanged(watched);
     }
 
     /** The serialized outcome of an earlier attempt, or a rejection; empty if the operation may run. */
     ByteString knownOutcome(ByteString firstKey, SessionRecord session) {
-        return holdingOf(firstKey).knownOutcome(session);
+        return lockSetOf(firstKey).knownOutcome(session);
     }
 
     /** Why the partition of a locked key takes no more data; empty if it does. */
     String growthRejectionOf(ByteString key) {
-        return requireNonNull(holdingOf(key).grant(), "the key is not locked").getGrowthRejection();
+        return requireNonNull(lockSetOf(key).grant(), "the key is not locked").getGrowthRejection();
     }
 
     /** The strictest seal of the partitions that have granted locks to this turn. */
     SealLevel sealLevel() {
         var strictest = SealLevel.SEAL_LEVEL_NONE;
-        for (var holding : holdings.values()) {
-            var grant = holding.grant();
+        for (var lockSet : lockSets.values()) {
+            var grant = lockSet.grant();
             if (grant != null && grant.getSealValue() > strictest.getNumber()) {
                 strictest = grant.getSeal();
             }
@@ -240,10 +241,10 @@ final class TurnRows {
     /** The states of a live import in the partitions that are locked as a whole, by their first slots. */
     NavigableMap<Integer, Following> followingByPartition() {
         var states = new TreeMap<Integer, Following>();
-        for (var holding : holdings.values()) {
-            var grant = holding.grant();
-            if (grant != null && holding.isAllLocked()) {
-                states.put(holding.slots.first(), grant.getFollowing());
+        for (var lockSet : lockSets.values()) {
+            var grant = lockSet.grant();
+            if (grant != null && lockSet.isAllLocked()) {
+                states.put(lockSet.slots.first(), grant.getFollowing());
             }
         }
         return states;
@@ -253,14 +254,14 @@ final class TurnRows {
 
     /** The partitions that have granted locks. */
     List<Integer> lockedPartitions() {
-        return holdings.values().stream()
-                .filter(holding -> holding.grant() != null)
-                .map(holding -> holding.participant.id)
+        return lockSets.values().stream()
+                .filter(lockSet -> lockSet.grant() != null)
+                .map(lockSet -> lockSet.participant.id)
                 .toList();
     }
 
     long grantEpochOf(int partition) {
-        return holdingOf(partition).grantEpoch();
+        return lockSetOf(partition).grantEpoch();
     }
 
     int partitionOf(ByteString key) {
@@ -278,16 +279,16 @@ final class TurnRows {
         return requireNonNull(slotMap.ranges().get(partition));
     }
 
-    private Holding holdingOf(ByteString key) {
-        return holdingOf(partitionOf(key));
+    private LockSet lockSetOf(ByteString key) {
+        return lockSetOf(partitionOf(key));
     }
 
-    Holding holdingOfRow(byte[] rowKey) {
-        return holdingOf(slotMap.partitionOfSlot(RowLayout.bucketOf(rowKey) * KeyHash.SLOTS_PER_BUCKET));
+    LockSet holdingOfRow(byte[] rowKey) {
+        return lockSetOf(slotMap.partitionOfSlot(RowLayout.bucketOf(rowKey) * KeyHash.SLOTS_PER_BUCKET));
     }
 
-    private Holding holdingOf(int partition) {
-        return holdings.computeIfAbsent(
-                partition, id -> new Holding(participants.of(id), slotsOf(id), participants.turn()));
+    private LockSet lockSetOf(int partition) {
+        return lockSets.computeIfAbsent(
+                partition, id -> new LockSet(participants.of(id), slotsOf(id), participants.turn()));
     }
 }

@@ -76,7 +76,7 @@ final class TurnRunner {
     }
 
     /** An outcome for the write session in the partition of {@code firstKey}. */
-    record Remembered(ByteString firstKey, SessionRecord record) {}
+    record SessionOutcome(ByteString firstKey, SessionRecord record) {}
 
     final EntryBuilder entry;
     private final TurnRows rows;
@@ -89,7 +89,7 @@ final class TurnRunner {
     private final WorkMemory.Claim claim;
 
     private final Set<ByteString> writtenKeys = new HashSet<>();
-    private final Map<SessionItem, Remembered> remembered = new LinkedHashMap<>();
+    private final Map<SessionItem, SessionOutcome> remembered = new LinkedHashMap<>();
 
     /** The part of the {@link #claim} that covers the {@link #rows}. */
     private long claimedForRows;
@@ -116,7 +116,7 @@ final class TurnRunner {
         return roundTrips;
     }
 
-    Collection<Remembered> remembered() {
+    Collection<SessionOutcome> remembered() {
         return remembered.values();
     }
 
@@ -126,9 +126,9 @@ final class TurnRunner {
      *
      * @param maxNanos for the trial of the current operation
      */
-    void runTrials(TurnOperation current, long maxNanos, Stream<TurnOperation> behind, Guessing guessing) {
+    void runTrials(TurnOperation current, long maxNanos, Stream<TurnOperation> behind, Reconnaissance reconnaissance) {
         long claimedBefore = claim.bytes();
-        var guesser = new TurnReader(rows, guessing.hints());
+        var guesser = new TurnReader(rows, reconnaissance.hints());
         var guessed = meter(metered.batch().over(guesser));
         guesser.allowGuesses(rows.copy.capacityBytes() / BYTES_PER_GUESS);
         runTrial(current, guessed, maxNanos);
@@ -209,7 +209,7 @@ final class TurnRunner {
                     ? MISSED
                     : entry.answer(attempts.timedOut(metered.earnedNanos()));
         }
-        return execution instanceof Execution.Ran ran ? keep(operation, ran.outcome()) : (Delayed) execution;
+        return execution instanceof Execution.Completed ran ? keep(operation, ran.outcome()) : (Delayed) execution;
     }
 
     private Execution execute(TurnOperation operation) {
@@ -286,7 +286,8 @@ final class TurnRunner {
         writtenKeys.addAll(keys);
         if (session != null) {
             var record = session.toBuilder().setOutcome(UnsafeByteOperations.unsafeWrap(outcome));
-            remembered.put(new SessionItem(session.getStamp()), new Remembered(operation.firstKey(), record.build()));
+            remembered.put(
+                    new SessionItem(session.getStamp()), new SessionOutcome(operation.firstKey(), record.build()));
         }
         boolean isRepeatable =
                 operation.operation().getIsRepeatable() && keys.isEmpty() && result.getPublishedIn() == 0;

@@ -94,8 +94,8 @@ final class WantedRows {
         return keys.isEmpty() && ranges.isEmpty();
     }
 
-    /** Forgets the rows that have arrived with a Step's response. */
-    void removeKnown(RowCopy copy) {
+    /** Forgets the rows that have arrived with a lock request's response. */
+    void removeKnown(FetchedRows copy) {
         keys.removeIf(key -> copy.get(key.toByteArray()) != null);
     }
 
@@ -146,13 +146,13 @@ final class WantedRows {
     }
 
     /** Adds the rows of a response to the copy. They are then no longer wanted. */
-    void receive(Read read, Rows response, RowCopy copy) {
+    void receive(Read read, Rows response, FetchedRows copy) {
         Invariant.check(response.getFoundCount() + response.getRunsCount() > 0, "a read of rows has made no progress");
         for (int i = 0; i < response.getFoundCount(); i++) {
             var found = response.getFound(i);
             copy.put(
                     read.keys.get(i).toByteArray(),
-                    found.hasRow() ? found.getRow().toByteArray() : RowCopy.ABSENT);
+                    found.hasRow() ? found.getRow().toByteArray() : FetchedRows.ABSENT);
             keys.remove(read.keys.get(i));
         }
         for (int i = 0; i < response.getRunsCount(); i++) {
@@ -161,7 +161,7 @@ final class WantedRows {
         }
     }
 
-    private void receive(Range range, Rows.Run run, RowCopy copy) {
+    private void receive(Range range, Rows.Run run, FetchedRows copy) {
         long bytes = 0;
         for (var row : run.getRowsList()) {
             copy.put(row.getKey().toByteArray(), row.getRow().toByteArray());

@@ -108,7 +108,7 @@ public final class Deduplicator {
      * lane sent it before it had the outcomes of the previous batch, which must then have been
      * {@linkplain #markComplete marked} as complete.
      */
-    boolean isInTurn(SessionStamp stamp) {
+    boolean isInOrder(SessionStamp stamp) {
         if (stamp.getAcknowledgedBelow() == stamp.getSequence() || stamp.getAcknowledgedBelow() == 0) {
             return true;
         }

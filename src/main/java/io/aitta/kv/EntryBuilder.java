@@ -154,7 +154,7 @@ public final class EntryBuilder {
     /** See {@link OperationRunner#run}. */
     public Execution execute(Operation operation, boolean mayDefer) {
         var execution = runner.run(operation, mayDefer);
-        if (!(execution instanceof Execution.Ran) && isEmpty()) {
+        if (!(execution instanceof Execution.Completed) && isEmpty()) {
             // Release the memory now, or two large operations could each hold what the other needs.
             claim.close();
         }

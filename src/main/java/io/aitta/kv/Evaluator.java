@@ -80,7 +80,7 @@ public final class Evaluator {
      * @param stamp the lane's write session and the sequence number of this batch. A retry with the same stamp gets the
      *     same outcomes, and a sequence number that the lane has acknowledged is rejected. If the stamp acknowledges
      *     some sequence numbers, but not that of the previous batch, the request is conditional: see
-     *     {@link Deduplicator#isInTurn}. Null if the request is never sent again
+     *     {@link Deduplicator#isInOrder}. Null if the request is never sent again
      * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param tags one for each operation, as {@link Deferral} explains. Empty if no operation may be deferred
      * @param loading the positions of the operations whose rows are still being loaded, which are deferred without an
@@ -257,7 +257,7 @@ public final class Evaluator {
         var end = evaluated.end();
         // An operation that writes expiry times, or that did not even fit beside the removal alone, would be evaluated
         // in vain with each further removal.
-        if (admits == ExpiryDebt.Admits.WITHOUT_EXPIRY_TIMES
+        if (admits == ExpiryDebt.Admission.WITHOUT_EXPIRY_TIMES
                 && end.isPresent()
                 && (end.get() == WriteDelay.EXPIRY_DEBT || !entry.hasOutcomes())) {
             expiryDebt.postponeRequests();
@@ -335,7 +335,7 @@ public final class Evaluator {
     }
 
     /**
-     * Makes the Steps of the following entries leave a gap between the locks of two turns, or not.
+     * Makes the lock requests of the following entries leave a gap between the locks of two turns, or not.
      *
      * @param isWanted whether reads or a split wait for the partition to have no locks
      */

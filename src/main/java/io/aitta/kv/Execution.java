@@ -2,10 +2,10 @@ package io.aitta.kv;
 
 import io.aitta.proto.record.v1.Outcome;
 
-/** The result of running an operation once. Only {@link Ran} leaves writes behind. */
-public sealed interface Execution permits Execution.Ran, Execution.Failed, Delayed {
+/** The result of running an operation once. Only {@link Completed} leaves writes behind. */
+public sealed interface Execution permits Execution.Completed, Execution.Failed, Delayed {
     /** The operation has completed. The caller must commit its writes or roll them back before the next operation. */
-    record Ran(Outcome outcome) implements Execution {}
+    record Completed(Outcome outcome) implements Execution {}
 
     /** The operation was rejected, and has had no effect. */
     record Failed(Outcome rejection) implements Execution {}

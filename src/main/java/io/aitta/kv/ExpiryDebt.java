@@ -42,7 +42,7 @@ final class ExpiryDebt {
     private static final int MAX_REMOVAL_LOADS = 2;
 
     /** Which operations of requests an entry accepts. */
-    enum Admits {
+    enum Admission {
         ALL,
         /** A removal is still due. The entry ends before the first operation that writes an expiry time. */
         WITHOUT_EXPIRY_TIMES,
@@ -90,15 +90,15 @@ final class ExpiryDebt {
     }
 
     /** Adds a removal of expired keys to a new entry if one is due, and returns what else the entry accepts. */
-    Admits payInto(EntryBuilder entry) {
+    Admission payInto(EntryBuilder entry) {
         if (isRemovalDue() && !entry.hasDelivery()) {
             removeExpired(entry);
         }
         if (!isRemovalDue()) {
             isWriterWaiting = false;
-            return Admits.ALL;
+            return Admission.ALL;
         }
-        return entry.hasRemoval() && !isWriterWaiting ? Admits.WITHOUT_EXPIRY_TIMES : Admits.NOTHING;
+        return entry.hasRemoval() && !isWriterWaiting ? Admission.WITHOUT_EXPIRY_TIMES : Admission.NOTHING;
     }
 
     /** Keeps requests out of the following entries until the owed removals are done. */
@@ -125,7 +125,7 @@ final class ExpiryDebt {
             return;
         }
         removalLoads = 0;
-        if (!(execution instanceof Execution.Ran ran)) {
+        if (!(execution instanceof Execution.Completed ran)) {
             Invariant.checkKind(execution, execution instanceof Execution.Failed);
             // A removal that fails must not block the writers for ever.
             owedRemovals = 0;

@@ -63,7 +63,7 @@ final class OperationRunner {
             keys.rows().countDiskTime();
         }
         var execution = mayDefer ? attemptWithoutWaiting(operation) : attempt(operation);
-        if (!(execution instanceof Execution.Ran)) {
+        if (!(execution instanceof Execution.Completed)) {
             keys.rollBack();
         }
         return execution;
@@ -82,7 +82,7 @@ final class OperationRunner {
     private Execution attemptWithoutWaiting(Operation operation) {
         try {
             var execution = deferral.withoutWaiting(() -> attempt(operation));
-            return execution instanceof Execution.Ran
+            return execution instanceof Execution.Completed
                             && deferral.slowsDown(keys.writes().ownChanges())
                     ? Delayed.COLD_ROWS
                     : execution;
@@ -103,7 +103,7 @@ final class OperationRunner {
                     && Seals.rejects(level, keys.writes().ownChanges())) {
                 return new Execution.Failed(Seals.rejection(level));
             }
-            return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Ran(outcome);
+            return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Completed(outcome);
         } catch (Rejected rejected) {
             // A rejection such as WRONG_TYPE is a read too.
             return new Execution.Failed(

@@ -78,8 +78,8 @@ record OperationType(
         addKeyless(
                 KindCase.CANCEL, operation -> !operation.getCancel().getLane().isEmpty(), OperationType::neverRun);
         addKeyless(KindCase.POLL, operation -> !operation.getPoll().getLane().isEmpty(), OperationType::neverRun);
-        addKeyless(KindCase.STEP, operation -> operation.getStep().hasTurn(), OperationType::neverRun);
-        addKeyless(KindCase.STEP_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
+        addKeyless(KindCase.LOCK, operation -> operation.getLock().hasTurn(), OperationType::neverRun);
+        addKeyless(KindCase.UNLOCK_WANTED, operation -> true, (operation, keys, outcome) -> outcome.setMarker(true));
         addKeyless(KindCase.WAKE_UP_USED, operation -> true, (operation, keys, outcome) -> outcome.setCanceled(true));
         addKeyless(KindCase.RUN, operation -> true, OperationType::neverRun);
         addKeyless(KindCase.SEAL, operation -> true, OperationType::neverRun);

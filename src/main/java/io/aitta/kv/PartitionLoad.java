@@ -115,7 +115,7 @@ final class PartitionLoad {
                             .setRedis(open.getCommands(load.getCommandsRun()))
                             .build(),
                     false);
-            if (!(execution instanceof Execution.Ran ran)) {
+            if (!(execution instanceof Execution.Completed ran)) {
                 return entry.answerUnsuccessful(execution);
             }
             var reply = ran.outcome().getRedis();

@@ -10,10 +10,10 @@ import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.LockOutcome;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Locks;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.LinkedHashSet;
@@ -22,20 +22,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A partition's side of transactions across partitions, at its primary. The table's coordinator works in numbered turns. It
- * sends the partition a {@link Step} that locks keys, evaluates its requests over their rows, commits the changes in its own
- * log, and sends them as a <em>write set</em> with the Step of a later turn. The partition follows these rules:
+ * sends the partition a {@link LockRequest} that locks keys, evaluates its requests over their rows, commits the changes in its own
+ * log, and sends them as a <em>write set</em> with the lock request of a later turn. The partition follows these rules:
  *
  * <ol>
- *   <li>A Step whose turn is below the stored turn, the <em>fence</em>, has no effect.
+ *   <li>A lock request whose turn is below the stored turn, the <em>fence</em>, has no effect.
  *   <li>A write set is applied only if it belongs to the turn whose locks the partition holds. Otherwise it was applied
  *       before.
- *   <li>A Step of a new turn releases the old locks, in the same log entry as it applies the write set. Nothing else
+ *   <li>A lock request of a new turn releases the old locks, in the same log entry as it applies the write set. Nothing else
  *       releases a lock.
  *   <li>No other operation touches a locked key ({@link LockedKeys}).
  * </ol>
  *
  * <p>Usually that entry also takes the new locks. But if requests have waited for the old locks, or a split is due, the
- * Step <em>yields</em>: it takes no locks, and the coordinator sends it again. So a key that every turn locks cannot starve
+ * lock request <em>yields</em>: it takes no locks, and the coordinator sends it again. So a key that every turn locks cannot starve
  * the partition's own requests.
  *
  * <p>A forced recovery breaks rule 3: the partition may lose some or all of the locks that a turn relies on. The partition
@@ -46,14 +46,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class PartitionLocks {
     /**
-     * How long the Steps of one turn yield at most. It covers a round trip between continents. A recalled connection that
+     * How long the lock requests of one turn yield at most. It covers a round trip between continents. A recalled connection that
      * never returns, because its node has died, delays the coordinator once by this time.
      */
     static final long MAX_YIELD_MILLIS = 250;
 
     private final Deduplicator retries;
     private final WaiterService waiters;
-    private final StepResponder responder;
+    private final LockResponder responder;
     private final long recoveryEpoch;
     private final LockWaits waits = new LockWaits();
 
@@ -74,7 +74,7 @@ final class PartitionLocks {
         this.locked = new LockedKeys(applied);
         this.retries = retries;
         this.waiters = waiters;
-        this.responder = new StepResponder(retries, settings.deferral());
+        this.responder = new LockResponder(retries, settings.deferral());
         this.recoveryEpoch = settings.recoveryEpoch();
     }
 
@@ -94,27 +94,27 @@ final class PartitionLocks {
         isGapWanted = isWanted;
     }
 
-    /** Evaluates a Step. Evaluating it again, at any later time, does no harm. */
-    Verdict step(Step step, EntryBuilder entry) {
-        int order = Turns.ORDER.compare(step.getTurn(), fence());
+    /** Evaluates a lock request. Evaluating it again, at any later time, does no harm. */
+    Verdict evaluate(LockRequest request, EntryBuilder entry) {
+        int order = Turns.ORDER.compare(request.getTurn(), fence());
         if (order < 0) {
-            return entry.answer(outcome(StepOutcome.newBuilder().setStatus(StepOutcome.Status.FENCED), entry));
+            return entry.answer(outcome(LockOutcome.newBuilder().setStatus(LockOutcome.Status.FENCED), entry));
         }
-        boolean appliesWrites = order > 0 && step.hasWrites() && hasKeptLocksOf(step.getWrites(), entry.slots());
-        if (appliesWrites && !hasCapacityFor(step.getWrites(), entry)) {
+        boolean appliesWrites = order > 0 && request.hasWrites() && hasKeptLocksOf(request.getWrites(), entry.slots());
+        if (appliesWrites && !hasCapacityFor(request.getWrites(), entry)) {
             return Delayed.ENTRY_FULL;
         }
         if (appliesWrites) {
-            apply(step.getWrites(), entry);
+            apply(request.getWrites(), entry);
         }
         if (order > 0) {
-            passLostVersions(step.getTurn(), entry);
-            store(Locks.newBuilder().setTurn(step.getTurn()).build(), entry);
+            passLostVersions(request.getTurn(), entry);
+            store(Locks.newBuilder().setTurn(request.getTurn()).build(), entry);
             waits.recall();
             // An element of the write set goes to the oldest waiter, before the next turn can take it.
             waiters.serve(entry);
         }
-        return entry.answerRegardless(outcome(lock(step, entry), entry));
+        return entry.answerRegardless(outcome(lock(request, entry), entry));
     }
 
     /**
@@ -129,9 +129,9 @@ final class PartitionLocks {
         return locked.message().getTurn();
     }
 
-    private Outcome outcome(StepOutcome.Builder outcome, EntryBuilder entry) {
+    private Outcome outcome(LockOutcome.Builder outcome, EntryBuilder entry) {
         return Outcome.newBuilder()
-                .setStep(outcome.setSlots(SlotRanges.encode(entry.slots())).setTurn(fence()))
+                .setLock(outcome.setSlots(SlotRanges.encode(entry.slots())).setTurn(fence()))
                 .build();
     }
 
@@ -154,7 +154,7 @@ final class PartitionLocks {
             return false;
         }
         if (writes.hasRecoveryEpoch() && locked.message().getRecoveryEpoch() > writes.getRecoveryEpoch()) {
-            // A Step that arrived after the forced recovery may have taken a lost lock again.
+            // A lock request that arrived after the forced recovery may have taken a lost lock again.
             return false;
         }
         boolean isCovered = writes.getChangesList().stream().allMatch(change -> isLocked(change, owned));
@@ -203,24 +203,25 @@ final class PartitionLocks {
 
     // ---- locking ------------------------------------------------------------------------------------------------
 
-    /** Takes all locks of a Step of the current turn, or none. */
-    private StepOutcome.Builder lock(Step step, EntryBuilder entry) {
+    /** Takes all locks of a lock request of the current turn, or none. */
+    private LockOutcome.Builder lock(LockRequest request, EntryBuilder entry) {
         var owned = entry.slots();
-        if (step.hasAll() && !step.getAll().equals(SlotRanges.encode(owned))
-                || !step.getKeysList().stream().allMatch(key -> owns(owned, key))) {
-            return StepOutcome.newBuilder().setStatus(StepOutcome.Status.MOVED);
+        if (request.hasAll() && !request.getAll().equals(SlotRanges.encode(owned))
+                || !request.getKeysList().stream().allMatch(key -> owns(owned, key))) {
+            return LockOutcome.newBuilder().setStatus(LockOutcome.Status.MOVED);
         }
-        var next = withLocksOf(step, entry.keys().revision(), entry.keys().clockMillis());
-        // A Step that adds to the locks of its turn never yields: whoever waits would meet the earlier locks again.
+        var next = withLocksOf(request, entry.keys().revision(), entry.keys().clockMillis());
+        // A lock request that adds to the locks of its turn never yields: whoever waits would meet the earlier locks
+        // again.
         if (locked.isEmpty() && LockedKeys.holdsAny(next)) {
             if (mustYield(next)) {
-                return StepOutcome.newBuilder().setStatus(StepOutcome.Status.YIELDED);
+                return LockOutcome.newBuilder().setStatus(LockOutcome.Status.YIELDED);
             }
             waits.forgetRecalled();
         }
         store(next, entry);
         entry.keys().respect(LockedKeys.NONE);
-        var granted = responder.grant(step, entry);
+        var granted = responder.grant(request, entry);
         entry.keys().respect(locked);
         return granted;
     }
@@ -230,21 +231,22 @@ final class PartitionLocks {
         return bucket >= owned.firstBucket() && bucket <= owned.lastBucket();
     }
 
-    private Locks withLocksOf(Step step, long revision, long nowMillis) {
-        if (locked.isAll() || !step.hasAll() && step.getKeysList().stream().allMatch(locked::contains)) {
+    private Locks withLocksOf(LockRequest request, long revision, long nowMillis) {
+        if (locked.isAll()
+                || !request.hasAll() && request.getKeysList().stream().allMatch(locked::contains)) {
             return locked.message();
         }
         var next = Locks.newBuilder()
-                .setTurn(step.getTurn())
+                .setTurn(request.getTurn())
                 .setRecoveryEpoch(RecoveryEpochs.ofRevision(revision))
                 .setRevision(locked.isEmpty() ? revision : locked.message().getRevision())
                 .setTimeMillis(locked.isEmpty() ? nowMillis : locked.message().getTimeMillis());
-        if (step.hasAll()) {
+        if (request.hasAll()) {
             return next.setAll(true).build();
         }
         var keys = new LinkedHashSet<>(locked.message().getKeysList());
-        // Copies: a key is a view of the whole Step, which may have a large write set.
-        step.getKeysList().forEach(key -> keys.add(ByteString.copyFrom(key.asReadOnlyByteBuffer())));
+        // Copies: a key is a view of the whole lock request, which may have a large write set.
+        request.getKeysList().forEach(key -> keys.add(ByteString.copyFrom(key.asReadOnlyByteBuffer())));
         return next.addAllKeys(keys).build();
     }
 

@@ -161,7 +161,7 @@ public final class RequestCursor {
         }
         return retries.respond(stamp, 0, entry.timestampMillis())
                 .map(known -> entry.parse(Outcome.parser(), known))
-                .orElseGet(() -> retries.isInTurn(stamp) ? null : OUT_OF_TURN);
+                .orElseGet(() -> retries.isInOrder(stamp) ? null : OUT_OF_TURN);
     }
 
     /** Ends the current request with its outcomes so far. */

@@ -13,7 +13,7 @@ import java.util.Set;
 /** Evaluates the operations of one entry of a partition, in the order in which a {@link RequestCursor} yields them. */
 final class RequestEvaluator {
     private final EntryBuilder entry;
-    private final ExpiryDebt.Admits admits;
+    private final ExpiryDebt.Admission admits;
     private final Deduplicator retries;
     private final WaiterService waiters;
     private final PartitionLocks locks;
@@ -26,7 +26,7 @@ final class RequestEvaluator {
 
     RequestEvaluator(
             EntryBuilder entry,
-            ExpiryDebt.Admits admits,
+            ExpiryDebt.Admission admits,
             Deduplicator retries,
             WaiterService waiters,
             PartitionLocks locks,
@@ -42,7 +42,7 @@ final class RequestEvaluator {
     /** Evaluates as many operations as the entry accepts, and returns the cursor at its end. */
     RequestCursor evaluate(List<Request> requests) {
         var cursor = new RequestCursor(requests, entry, retries);
-        if (admits == ExpiryDebt.Admits.NOTHING && !requests.isEmpty()) {
+        if (admits == ExpiryDebt.Admission.NOTHING && !requests.isEmpty()) {
             cursor.endFor(WriteDelay.EXPIRY_DEBT);
         }
         while (cursor.advance()) {
@@ -77,8 +77,8 @@ final class RequestEvaluator {
         if (operation == null) {
             return entry.answer(RequestCursor.MALFORMED);
         }
-        if (operation.hasStep()) {
-            return locks.step(operation.getStep(), entry);
+        if (operation.hasLock()) {
+            return locks.evaluate(operation.getLock(), entry);
         }
 
         int connection = Deferral.connectionOf(tag);
@@ -132,10 +132,10 @@ final class RequestEvaluator {
             }
         }
         var execution = executeAfterPreempted(operation, mayDefer);
-        if (!(execution instanceof Execution.Ran ran)) {
+        if (!(execution instanceof Execution.Completed ran)) {
             return entry.answerUnsuccessful(execution);
         }
-        if (admits != ExpiryDebt.Admits.ALL
+        if (admits != ExpiryDebt.Admission.ALL
                 && !entry.isOperationSlow()
                 && ExpiryDebt.expiryTimesIn(entry.ownChanges()) > 0) {
             entry.rollBack();
@@ -147,7 +147,7 @@ final class RequestEvaluator {
     /** Runs a write, but first serves the waiters whose held elements the write would discard. */
     private Execution executeAfterPreempted(Operation operation, boolean mayDefer) {
         var execution = entry.execute(operation, mayDefer);
-        while (execution instanceof Execution.Ran && waiters.preempts(entry)) {
+        while (execution instanceof Execution.Completed && waiters.preempts(entry)) {
             entry.rollBack();
             execution = waiters.serve(entry) ? entry.execute(operation, mayDefer) : Delayed.ENTRY_FULL;
         }

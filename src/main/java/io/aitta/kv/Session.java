@@ -41,7 +41,7 @@ final class Session {
             .thenComparing(Session::client, ByteString.unsignedLexicographicalComparator());
 
     /** The number of a session's outcomes that are remembered, and their bytes. */
-    record Kept(int outcomes, long bytes) {}
+    record Usage(int outcomes, long bytes) {}
 
     record OutcomeId(long sequence, int item) implements Comparable<OutcomeId> {
         static OutcomeId of(SessionStamp stamp) {
@@ -177,13 +177,13 @@ final class Session {
     }
 
     /** Returns the number and size of the outcomes that remain once those below a sequence are acknowledged. */
-    Kept keptAfter(long below) {
+    Usage keptAfter(long below) {
         if (below <= acknowledgedBelow) {
-            return new Kept(outcomes.size(), bytes);
+            return new Usage(outcomes.size(), bytes);
         }
         // Count the removed outcomes rather than the remaining ones, because there are usually few.
         var going = outcomes.headMap(new OutcomeId(below, 0));
-        return new Kept(outcomes.size() - going.size(), bytes - bytesOf(going));
+        return new Usage(outcomes.size() - going.size(), bytes - bytesOf(going));
     }
 
     /** Records a use by a stamp, and drops the outcomes that the stamp acknowledges. */

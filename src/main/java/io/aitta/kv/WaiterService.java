@@ -124,7 +124,7 @@ final class WaiterService {
     private Verdict runOrBlock(
             Operation operation, Waiters.Lane lane, long since, boolean mayDefer, EntryBuilder entry) {
         var execution = entry.execute(operation, mayDefer);
-        if (!(execution instanceof Execution.Ran ran)) {
+        if (!(execution instanceof Execution.Completed ran)) {
             return entry.answerUnsuccessful(execution);
         }
         boolean foundNothing = foundNothing(ran.outcome());
@@ -146,7 +146,7 @@ final class WaiterService {
         var blocking = foundNothing || entry.hasWritten()
                 ? DataCommands.blocking(operation.getRedis().getCommands(0))
                 : Optional.<Blocking>empty();
-        if (blocking.isPresent() && waiters.isOutOfTurn(blocking.get(), since, entry.ownChanges())) {
+        if (blocking.isPresent() && waiters.overtakesWaiter(blocking.get(), since, entry.ownChanges())) {
             entry.rollBack();
         } else if (blocking.isEmpty() || !foundNothing) {
             return keep(ran.outcome(), entry);
@@ -236,7 +236,7 @@ final class WaiterService {
         if (execution instanceof Execution.Failed failed) {
             return deliverIfItFits(waiter, failed.rejection(), entry);
         }
-        if (!(execution instanceof Execution.Ran ran)) {
+        if (!(execution instanceof Execution.Completed ran)) {
             Invariant.checkKind(execution, execution instanceof Delayed);
             deliver(waiter, TRY_AGAIN, entry);
             return true;
@@ -310,7 +310,7 @@ final class WaiterService {
                 Operation.newBuilder().setRedis(waiting.getRedis().toBuilder().setCommands(0, count));
         var execution = entry.execute(operation.build(), false);
         entry.rollBack();
-        return execution instanceof Execution.Ran ran
+        return execution instanceof Execution.Completed ran
                 && ran.outcome().getRedis().getInteger() <= reserved;
     }
 

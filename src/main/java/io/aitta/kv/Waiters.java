@@ -419,7 +419,7 @@ final class Waiters {
      * @param since see {@link Waiter#since}
      * @param changes the changes that the command has made
      */
-    boolean isOutOfTurn(Blocking command, long since, List<Change> changes) {
+    boolean overtakesWaiter(Blocking command, long since, List<Change> changes) {
         boolean mayWait = command.timeoutMillis() == 0 || command.timeoutMillis() > ASK_TIMEOUT_MILLIS;
         if (held.isEmpty() || !mayWait || command.keys().size() > 1) {
             return false;

@@ -21,17 +21,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads keys of several partitions without a lock, a log entry or the coordinator, as a pure state machine at the client's
- * node. If every key has been unchanged since before a round began, then all the values were current when it began. This
+ * node. If every key has been unchanged since before a pass began, then all the values were current when it began. This
  * is the read-only transaction of TL2 (Dice, Shalev and Shavit, 2006), with a version for each partition: its
  * <em>watermark</em>. {@link WatermarkCheck} judges the keys.
  *
- * <p>A reader takes the reads of a pipeline, and serves as many of the first ones as a single round finds unchanged. They
- * take effect at the same instant, and so keep their order. Only the first read gets further rounds, with the watermarks of the
+ * <p>A reader takes the reads of a pipeline, and serves as many of the first ones as a single pass finds unchanged. They
+ * take effect at the same instant, and so keep their order. Only the first read gets further passes, with the watermarks of the
  * responses, and further requests if its values do not fit into one response. Not thread-safe.
  */
 public final class WatermarkReader {
-    /** A key that has changed during each of these rounds is written so often that the read needs its lock. */
-    static final int MAX_ROUNDS = 3;
+    /** A key that has changed during each of these passes is written so often that the read needs its lock. */
+    static final int MAX_PASSES = 3;
 
     /** The most gets in a request, which keep a primary busy for a few milliseconds. */
     public static final int MAX_GETS = 1024;
@@ -46,13 +46,13 @@ public final class WatermarkReader {
     private static final class Share {
         final List<GetOperation> gets = new ArrayList<>();
 
-        /** Invariant: the keys of these outcomes were found unchanged since {@link #watermark}, in the current round. */
+        /** Invariant: the keys of these outcomes were found unchanged since {@link #watermark}, in the current pass. */
         final ArrayDeque<GetOutcome> outcomes = new ArrayDeque<>();
 
         /** How many of the gets belong to the first read. */
         int ofFirstRead;
 
-        /** Invariant: the node had this watermark before the current round began. */
+        /** Invariant: the node had this watermark before the current pass began. */
         @Nullable
         Watermark watermark;
     }
@@ -62,7 +62,7 @@ public final class WatermarkReader {
     private final WorkMemory.Claim memory;
     private final Map<Integer, Share> shares = new LinkedHashMap<>();
 
-    private int rounds;
+    private int passes;
     private int outstanding;
     private long receivedBytes;
     private boolean hasFirstChanged;
@@ -86,10 +86,10 @@ public final class WatermarkReader {
         }
     }
 
-    /** Begins a round, and returns its requests. The caller begins only the first round. */
+    /** Begins a pass, and returns its requests. The caller begins only the first pass. */
     public List<Request> begin() {
-        Invariant.check(outstanding == 0, "a round of a read begins before the previous round has ended");
-        rounds++;
+        Invariant.check(outstanding == 0, "a pass of a read begins before the previous pass has ended");
+        passes++;
         hasFirstChanged = false;
         receivedBytes = 0;
         memory.close();
@@ -162,9 +162,9 @@ public final class WatermarkReader {
         if (outstanding > 0) {
             return List.of();
         }
-        // An ordinary read of one partition costs less than another round, and cannot fail in the same way.
+        // An ordinary read of one partition costs less than another pass, and cannot fail in the same way.
         isDone =
-                !hasFirstChanged || rounds == MAX_ROUNDS || reads.get(0).parts().size() == 1;
+                !hasFirstChanged || passes == MAX_PASSES || reads.get(0).parts().size() == 1;
         return isDone ? List.of() : begin();
     }
 
@@ -177,7 +177,7 @@ public final class WatermarkReader {
      * coordinator. Call it once, when the reader is done.
      */
     public List<Outcome> finish(long nowMillis) {
-        Invariant.check(isDone, "a read is finished during a round");
+        Invariant.check(isDone, "a read is finished during a pass");
         var outcomes = new ArrayList<Outcome>(reads.size());
         for (var read : reads) {
             var found = takeOutcomesOf(read);

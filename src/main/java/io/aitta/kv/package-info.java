@@ -59,7 +59,7 @@
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.
  *   <li>Which blocked client gets an element: {@code Waiters}; when it is served and told, {@code WaiterService}.
  *   <li>Which blocked client with keys in several partitions is woken: {@code WakeUps}.
- *   <li>What a partition does with a Step of its table's coordinator, and when the Step yields: {@code PartitionLocks}.
+ *   <li>What a partition does with a lock request of its table's coordinator, and when the lock request yields: {@code PartitionLocks}.
  *   <li>What fits into a log entry: {@code EntryBuilder}; in which order, {@code RequestCursor}.
  *   <li>Which exceptions fail one request, and which stop the replica: {@code OperationRunner}.
  *   <li>Which write sessions a partition keeps: {@code SessionTable}; which are on the heap, {@code SessionCache}.

@@ -55,7 +55,7 @@ final class ControlPlane {
                 view,
                 link.placements(),
                 monitor,
-                base.found().hasOrphanedBinlogs());
+                base.startupState().hasOrphanedBinlogs());
         this.health = new NodeHealth(base, link, disk, rejoin);
     }
 
@@ -109,7 +109,7 @@ final class ControlPlane {
 
     private void joinCluster(FailoverAgent failover) {
         var settings = base.settings();
-        var forcing = base.found().forcing();
+        var forcing = base.startupState().forcing();
         boolean waitsForOtherRegions = settings.section("aitta.node").flag("wait-for-other-regions");
         var listener = new JoinListener(
                 settings.node().host(),
@@ -117,7 +117,7 @@ final class ControlPlane {
                 link,
                 forcing,
                 failover,
-                () -> base.found().hasData() || link.placements().isRegistered(self),
+                () -> base.startupState().hasData() || link.placements().isRegistered(self),
                 health::onWaitingToJoin,
                 this::setFence);
         NodeSystem.spawn(

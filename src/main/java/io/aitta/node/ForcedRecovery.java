@@ -12,7 +12,7 @@ import io.aitta.config.ResourceUnavailableException;
 import io.aitta.config.Settings;
 import io.aitta.kv.space.AffectedTurns;
 import io.aitta.orchestrator.ClusterFile;
-import io.aitta.orchestrator.HalfTransactions;
+import io.aitta.orchestrator.PartialTransactions;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.Topology;
@@ -222,7 +222,8 @@ final class ForcedRecovery {
                                         + " you drop the table and restore it from a backup"));
             }
         }
-        HalfTransactions.of(forced).forEach((table, first) -> lines.add("The " + AffectedTurns.warning(table, first)));
+        PartialTransactions.of(forced)
+                .forEach((table, first) -> lines.add("The " + AffectedTurns.warning(table, first)));
         return lines;
     }
 

@@ -24,7 +24,7 @@ import java.util.function.Consumer;
 /**
  * What a node has before it opens any port: its settings, its credentials, its metrics and its storage.
  *
- * @param found the state of the storage when the node started
+ * @param startupState the state of the storage when the node started
  */
 record NodeBase(
         Settings settings,
@@ -35,7 +35,7 @@ record NodeBase(
         Metrics metrics,
         LocalReplicas replicas,
         NodeStorage storage,
-        Found found) {
+        StartupState startupState) {
     /** The sections of the settings that {@link Settings} does not validate. They are read before storage is opened. */
     record Sections(
             OrchestratorSettings orchestrator,
@@ -60,7 +60,8 @@ record NodeBase(
      * @param hasOrphanedBinlogs see {@link NodeStorage#markOrphanedBinlogs}
      * @param reserveBytes the free space that is kept for deleting data
      */
-    record Found(Optional<ForcedRecovery> forcing, boolean hasData, boolean hasOrphanedBinlogs, long reserveBytes) {}
+    record StartupState(
+            Optional<ForcedRecovery> forcing, boolean hasData, boolean hasOrphanedBinlogs, long reserveBytes) {}
 
     /** @param preparation see {@link End.Restart} */
     static NodeBase open(
@@ -77,15 +78,16 @@ record NodeBase(
         var storage = lifecycle.opened(NodeStorage.open(settings, directory, metrics.journal(), replicas));
         preparation.accept(storage);
         lifecycle.onAbort(storage.store()::skipFlushAtClose);
-        var found = new Found(
+        var startupState = new StartupState(
                 Optional.of(forced).filter(recovery -> recovery.isDue(storage)),
                 storage.hasData(),
                 storage.markOrphanedBinlogs(),
                 reserveOf(sections.health(), storage));
-        if (found.hasOrphanedBinlogs()) {
+        if (startupState.hasOrphanedBinlogs()) {
             replicas.suspend();
         }
-        return new NodeBase(settings, sections, directory, lifecycle, security, metrics, replicas, storage, found);
+        return new NodeBase(
+                settings, sections, directory, lifecycle, security, metrics, replicas, storage, startupState);
     }
 
     NodeId self() {

@@ -28,7 +28,7 @@ final class NodeDisk implements Disk {
     NodeDisk(NodeBase base) {
         this.base = base;
         this.storage = base.storage();
-        long reserveBytes = base.found().reserveBytes();
+        long reserveBytes = base.startupState().reserveBytes();
         long minFreeBytes = base.sections().health().minFreeBytes();
         var settings = base.sections().replica().retention();
         var budget = new RetentionBudget(settings, storage, reserveBytes);

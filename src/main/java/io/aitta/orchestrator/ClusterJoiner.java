@@ -13,10 +13,10 @@ import io.aitta.topology.membership.IncomingCalls;
 import io.aitta.topology.membership.Joiner;
 import io.aitta.topology.membership.JoinerAction;
 import io.aitta.topology.membership.JoinerGreeting;
+import io.aitta.topology.membership.JoinerView;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.Members;
 import io.aitta.topology.membership.SeedElection.Announcement;
-import io.aitta.topology.membership.Situation;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -43,7 +43,7 @@ import org.slf4j.Logger;
 
 /**
  * Runs a node's {@link Joiner}, which decides how the node gets into its cluster. This actor gives the joiner its
- * events and the node's {@link Situation}, and carries out its actions. On every node the actor must run under the user
+ * events and the node's {@link JoinerView}, and carries out its actions. On every node the actor must run under the user
  * guardian with the name {@link #NAME}.
  */
 public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message> {
@@ -167,7 +167,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
     /**
      * @param known the cluster that the node remembers
-     * @param isRemoved see {@link Situation#isRemoved}
+     * @param isRemoved see {@link JoinerView#isRemoved}
      */
     public static Behavior<Message> create(
             NodeId node,
@@ -260,8 +260,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         return carryOut(joiner.probed(probed.address(), result.port(), result.cannotReachUs(), situation()));
     }
 
-    private Situation situation() {
-        return new Situation(
+    private JoinerView situation() {
+        return new JoinerView(
                 now(),
                 view.current(),
                 members(),

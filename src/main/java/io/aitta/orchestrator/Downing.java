@@ -152,12 +152,12 @@ public final class Downing extends AbstractBehavior<Object> {
         return isMembershipChanging || isOrchestratorLost && isOrchestratorAwaited.getAsBoolean();
     }
 
-    private DowningRule.Sign signOf(Member member) {
+    private DowningRule.Liveness signOf(Member member) {
         if (health.hasExited(
                 ClusterMembers.nodeOf(member), member.uniqueAddress().longUid())) {
-            return DowningRule.Sign.EXITED;
+            return DowningRule.Liveness.EXITED;
         }
-        return isLinked(member) ? DowningRule.Sign.ALIVE : DowningRule.Sign.SILENT;
+        return isLinked(member) ? DowningRule.Liveness.ALIVE : DowningRule.Liveness.SILENT;
     }
 
     private boolean isLinked(Member member) {

@@ -236,7 +236,7 @@ public record RegionFailover(Supplier<Topology> topology, Environment environmen
                                 .setComplete(source.isComplete()));
             }
         }
-        var firstTurns = HalfTransactions.of(forced);
+        var firstTurns = PartialTransactions.of(forced);
         return report.addAllTablesWithHalfTransactions(firstTurns.keySet())
                 .putAllFirstAffectedTurns(firstTurns)
                 .build();

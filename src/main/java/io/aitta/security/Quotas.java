@@ -24,11 +24,11 @@ import java.util.function.LongSupplier;
 public final class Quotas {
     private static final int MAX_LINES = 1_000;
 
-    private record Line(Grant tables, Optional<Quota> keys, Optional<Quota> bytes) {}
+    private record Rule(Grant tables, Optional<Quota> keys, Optional<Quota> bytes) {}
 
-    private volatile List<Line> lines;
+    private volatile List<Rule> lines;
 
-    private Quotas(List<Line> lines) {
+    private Quotas(List<Rule> lines) {
         this.lines = lines;
     }
 
@@ -54,8 +54,8 @@ public final class Quotas {
         lines = other.lines;
     }
 
-    private static List<Line> parse(List<String> text, String file, LongSupplier nanoTime) {
-        var lines = new ArrayList<Line>();
+    private static List<Rule> parse(List<String> text, String file, LongSupplier nanoTime) {
+        var lines = new ArrayList<Rule>();
         SecurityFile.forEachEntry(text, file, line -> {
             if (lines.size() == MAX_LINES) {
                 throw new IllegalArgumentException("more than " + MAX_LINES + " lines");
@@ -65,11 +65,11 @@ public final class Quotas {
         return List.copyOf(lines);
     }
 
-    private static Line line(String[] words, LongSupplier nanoTime) {
+    private static Rule line(String[] words, LongSupplier nanoTime) {
         if (words.length != 3) {
             throw new IllegalArgumentException("expected TABLES KEYS/S BYTES/S, such as 'orders 5000 10MiB'");
         }
-        return new Line(new Grant(Role.READ_ONLY, words[0]), quota(words[1], nanoTime), quota(words[2], nanoTime));
+        return new Rule(new Grant(Role.READ_ONLY, words[0]), quota(words[1], nanoTime), quota(words[2], nanoTime));
     }
 
     /** Parses one limit of a line; empty for {@code -}, which means no limit. */
@@ -100,7 +100,7 @@ public final class Quotas {
      *     milliseconds
      */
     public long take(String table, int keys, int bytes) {
-        for (Line line : lines) {
+        for (Rule line : lines) {
             if (line.tables.covers(table)) {
                 long wait = Math.max(
                         line.keys.map(Quota::waitMillis).orElse(0L),

@@ -157,17 +157,17 @@ public final class Security implements AutoCloseable {
      *
      * @param check throws a {@link ConfigException} if the other side of a connection would reject a replacement
      */
-    private record Use(Tls tls, List<Path> files, Consumer<Tls> check) {}
+    private record ActiveCertificate(Tls tls, List<Path> files, Consumer<Tls> check) {}
 
-    private static Use forNodes(Tls tls, String host) {
-        return new Use(tls, tls.files().all(), next -> TlsValidator.checkForNodes(next, host));
+    private static ActiveCertificate forNodes(Tls tls, String host) {
+        return new ActiveCertificate(tls, tls.files().all(), next -> TlsValidator.checkForNodes(next, host));
     }
 
     /**
      * Clients may reach the node only by another name, such as that of a load balancer. So a replacement needs only
      * those advertised names that the certificate in use has.
      */
-    private static Use forClients(Tls tls, List<String> hosts, Optional<Path> issuers) {
+    private static ActiveCertificate forClients(Tls tls, List<String> hosts, Optional<Path> issuers) {
         hosts.stream()
                 .filter(host -> !TlsValidator.hasName(tls, host))
                 .forEach(host -> log.warn(
@@ -175,7 +175,7 @@ public final class Security implements AutoCloseable {
                         host,
                         tls.files().certificate()));
         var files = Stream.concat(tls.files().all().stream(), issuers.stream()).toList();
-        return new Use(tls, files, next -> {
+        return new ActiveCertificate(tls, files, next -> {
             var needed = hosts.stream().filter(host -> TlsValidator.hasName(tls, host));
             TlsValidator.checkForClients(next, needed.toList(), issuers);
         });
@@ -185,11 +185,11 @@ public final class Security implements AutoCloseable {
      * A file that serves both clients and nodes is reloaded for both or for neither. Otherwise a certificate of a wrong
      * authority would lock out the clients, including {@code aitta check}.
      */
-    private void watch(Path certificate, List<Use> uses) {
+    private void watch(Path certificate, List<ActiveCertificate> uses) {
         var files = uses.stream().flatMap(use -> use.files().stream()).toList();
         watched.add(new WatchedFiles("the certificate " + certificate, files, false, () -> {
             var replacements = new HashMap<Tls, Tls>();
-            for (Use use : uses) {
+            for (ActiveCertificate use : uses) {
                 var next = Tls.load(use.tls().files());
                 use.check().accept(next);
                 replacements.put(use.tls(), next);

@@ -26,8 +26,8 @@ final class TlsValidator {
     private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
     private static final String ANY_USAGE = "2.5.29.37.0";
 
-    /** Each round carries one TLS record in each direction. A handshake takes about ten rounds. */
-    private static final int MAX_ROUNDS = 100;
+    /** Each exchange carries one TLS record in each direction. A handshake takes about ten exchanges. */
+    private static final int MAX_EXCHANGES = 100;
 
     private TlsValidator() {}
 
@@ -143,7 +143,7 @@ final class TlsValidator {
         try {
             client.beginHandshake();
             server.beginHandshake();
-            for (int round = 0; round < MAX_ROUNDS; round++) {
+            for (int exchange = 0; exchange < MAX_EXCHANGES; exchange++) {
                 advance(client, toClient, toServer);
                 advance(server, toServer, toClient);
                 if (client.getHandshakeStatus() == HandshakeStatus.NOT_HANDSHAKING

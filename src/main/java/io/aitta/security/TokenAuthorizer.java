@@ -101,13 +101,13 @@ public final class TokenAuthorizer implements Authorizer {
         }
         String hash = Tokens.hashed(token);
         Accepted now = accepted;
-        var found = new Found(now, now.holderOf(hash));
+        var found = new Lookup(now, now.holderOf(hash));
         if (found.holder().isEmpty() && !now.knowsUsers()) {
             throw new AccessDenied(
                     ErrorReason.STARTING,
                     "this node is starting and does not know the cluster's users yet; try again, or ask another node");
         }
-        return new Known(hash, found);
+        return new TokenPrincipal(hash, found);
     }
 
     private static AccessDenied unknown() {
@@ -116,14 +116,14 @@ public final class TokenAuthorizer implements Authorizer {
                 "this node does not know the token; it may have been revoked, or belong to another cluster");
     }
 
-    private record Found(Accepted in, Optional<TokenEntry> holder) {}
+    private record Lookup(Accepted in, Optional<TokenEntry> holder) {}
 
-    private final class Known implements Principal {
+    private final class TokenPrincipal implements Principal {
         private final String hash;
         private final String name;
-        private volatile Found found;
+        private volatile Lookup found;
 
-        Known(String hash, Found found) {
+        TokenPrincipal(String hash, Lookup found) {
             this.hash = hash;
             this.found = found;
             this.name = valid(found).name();
@@ -131,18 +131,18 @@ public final class TokenAuthorizer implements Authorizer {
 
         private TokenEntry holder() {
             Accepted now = accepted;
-            Found last = found;
+            Lookup last = found;
             if (last.in() != now) {
                 // Treat the token as revoked if it now belongs to another name. This caller would otherwise get the new
                 // permissions while acting under the old name.
-                last = new Found(
+                last = new Lookup(
                         now, now.holderOf(hash).filter(holder -> holder.name().equals(name)));
                 found = last;
             }
             return valid(last);
         }
 
-        private TokenEntry valid(Found last) {
+        private TokenEntry valid(Lookup last) {
             TokenEntry holder = last.holder().orElseThrow(TokenAuthorizer::unknown);
             if (holder.expiresMillis() != TokenEntry.NEVER && wallMillis.getAsLong() >= holder.expiresMillis()) {
                 throw new AccessDenied(

@@ -355,7 +355,7 @@ public final class Topology {
         TableInfo table = tableOf(partition);
         return (table.isSharded() || table.awaitsSplits())
                 && !partition.id().isCoordinator()
-                && Halving.buckets(partition.slots()) > 1
+                && SplitPoints.buckets(partition.slots()) > 1
                 && partition.term().isNewerThan(Term.ZERO)
                 && !partition.recovering()
                 && !splitting().containsKey(partition.id())

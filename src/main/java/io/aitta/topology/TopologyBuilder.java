@@ -196,7 +196,7 @@ public final class TopologyBuilder {
     /** Gives the upper half of a partition's slots to a new partition, and returns the new partition. */
     public PartitionInfo split(PartitionId id) {
         SlotRange slots = siblingsOf(id).get(id.partition()).slots();
-        return split(id, Halving.upperHalf(slots).first());
+        return split(id, SplitPoints.upperHalf(slots).first());
     }
 
     /** Gives a partition's slots from {@code firstSlot} on to a new partition, and returns the new partition. */

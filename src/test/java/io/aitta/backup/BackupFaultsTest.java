@@ -134,12 +134,12 @@ class BackupFaultsTest {
         log.becomeWriter();
         var known = log.chain().tables().get("a");
         var ahead = Map.of(0, new BinlogCursor.Position(known.positions().get(0).index() + 1, 1));
-        var time = RoundTime.read(world);
+        var time = ClockReading.read(world);
         var files = Set.copyOf(world.storage.files.keySet());
 
         for (long attachedIn : List.of(known.attachedIn(), log.nextSequence())) {
             var tables = new TreeMap<>(Map.of("a", new LogBatch.LoggedTable(known.definition(), attachedIn, ahead)));
-            var round = new ShippingRound.Result(
+            var round = new ShippingPass.Result(
                     tables, Optional.empty(), List.of(), List.of(), Map.of(), Backlog.UNKNOWN, false);
             var batch = new NextBatch(log, Manifest.Scope.CLUSTER, world.tuning, time, world.topology())
                     .build(round, List.of(), null, time.after());
@@ -385,14 +385,14 @@ class BackupFaultsTest {
         var first = backup;
         var second = world.start();
         world.ship(second);
-        for (int i = 0; i < 2 * LogWriter.QUIET_ROUNDS; i++) {
+        for (int i = 0; i < 2 * LogWriter.QUIET_PASSES; i++) {
             write("key", 1);
             world.ship(first);
             world.ship(second);
             assertThat(first.isWriting()).isFalse();
         }
         var now = write("last", 1);
-        for (int i = 0; i <= LogWriter.QUIET_ROUNDS; i++) {
+        for (int i = 0; i <= LogWriter.QUIET_PASSES; i++) {
             world.ship(first);
         }
         assertThat(restored("")).isEqualTo(now);

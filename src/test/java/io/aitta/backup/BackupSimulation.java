@@ -395,7 +395,7 @@ final class BackupSimulation implements AutoCloseable {
         if (isScheduled) {
             schedule();
         }
-        for (int round = 0; !isScheduled && round < LogWriter.QUIET_ROUNDS + 2; round++) {
+        for (int round = 0; !isScheduled && round < LogWriter.QUIET_PASSES + 2; round++) {
             long before = world.repository.log().list().last();
             world.ship(process);
             if (world.repository.log().list().last() > before) {
@@ -520,7 +520,7 @@ final class BackupSimulation implements AutoCloseable {
 
     private void runSecond() {
         say("the second process runs");
-        for (int i = random.nextInt(LogWriter.QUIET_ROUNDS + 2); i >= 0; i--) {
+        for (int i = random.nextInt(LogWriter.QUIET_PASSES + 2); i >= 0; i--) {
             tolerating(() -> world.ship(second));
         }
         tolerating(() -> maintain(second));

@@ -611,7 +611,7 @@ class ContinuousBackupTest extends BackupFixture {
             firstBatch.get();
         }
         assertThat(notes).anyMatch(note -> note.contains("has grown meanwhile"));
-        for (int round = 0; round < LogWriter.QUIET_ROUNDS; round++) {
+        for (int round = 0; round < LogWriter.QUIET_PASSES; round++) {
             ship();
         }
         backup.backUpIfDue();

@@ -27,7 +27,7 @@ class LingerTest {
     }
 
     @Test
-    void aSteadyLoadSavesTheStepsThatOnlyRelease() {
+    void aSteadyLoadSavesTheLockRequestsThatOnlyRelease() {
         long held = IntStream.range(0, 10_000)
                 .filter(turn -> turnAndPause(turn % 500 == 499 ? 20 : 1))
                 .count();

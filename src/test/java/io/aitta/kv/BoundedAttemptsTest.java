@@ -8,8 +8,8 @@ import io.aitta.coordinator.TurnMessage;
 import io.aitta.coordinator.TurnSummary;
 import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.rows.RowLayout;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -65,7 +65,7 @@ class BoundedAttemptsTest {
         assertThat(table.run(chase()).getRedis().getInteger()).isEqualTo(501);
 
         assertThat(lastTurn().reruns()).isEqualTo(1);
-        assertThat(table.steps()).noneMatch(Step::hasAll);
+        assertThat(table.steps()).noneMatch(LockRequest::hasAll);
     }
 
     @Test
@@ -95,7 +95,7 @@ class BoundedAttemptsTest {
     void aChainOfElementsLocksOnlyItsKeyAndReadsAheadOnlyWithinThatKey() {
         assertThat(table.run(chaseFields()).getRedis().getInteger()).isEqualTo(3_001);
 
-        assertThat(table.steps()).noneMatch(Step::hasAll);
+        assertThat(table.steps()).noneMatch(LockRequest::hasAll);
         assertThat(lastTurn().roundTrips()).isLessThan(100);
         byte[] prefix = RowLayout.field(ByteString.copyFromUtf8("h"), ByteString.EMPTY);
         var ofKey = ByteString.copyFrom(prefix, 0, prefix.length - 1);

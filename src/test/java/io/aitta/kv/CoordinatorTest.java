@@ -15,12 +15,12 @@ import io.aitta.kv.Evaluator.Request;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.PartitionIndex;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TransactionRequest;
@@ -52,7 +52,7 @@ class CoordinatorTest {
     }
 
     @Test
-    void aBatchWithDeclaredKeysTakesOneStepToLockAndOneToWrite() {
+    void aBatchWithDeclaredKeysTakesOneLockRequestToLockAndOneToWrite() {
         var outcomes = table.runAll(List.of(write("mset", a, 1, b, 2), write("rename", a, b), write("mget", a, b)));
 
         assertThat(texts(outcomes.get(2).getRedis())).containsExactly(null, "1");
@@ -96,7 +96,7 @@ class CoordinatorTest {
         var batch = IntStream.range(0, 3_000).mapToObj(i -> write("mset", "x" + i, 1, "y" + i, 1));
 
         assertThat(table.runAll(batch.toList())).hasSizeBetween(500, 1_500);
-        assertThat(table.steps()).noneMatch(Step::hasAll);
+        assertThat(table.steps()).noneMatch(LockRequest::hasAll);
     }
 
     @Test

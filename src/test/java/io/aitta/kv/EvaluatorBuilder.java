@@ -3,7 +3,7 @@ package io.aitta.kv;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.SlotMap;
 import io.aitta.coordinator.Coordinator;
-import io.aitta.coordinator.Guessing;
+import io.aitta.coordinator.Reconnaissance;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
@@ -94,8 +94,8 @@ public final class EvaluatorBuilder {
     }
 
     /** Builds the evaluator of a table's coordinator instead. */
-    public Coordinator coordinator(long term, Supplier<SlotMap> partitions, Guessing guessing) {
-        return new Coordinator(store, applied, term, settings(), partitions, guessing);
+    public Coordinator coordinator(long term, Supplier<SlotMap> partitions, Reconnaissance reconnaissance) {
+        return new Coordinator(store, applied, term, settings(), partitions, reconnaissance);
     }
 
     private EvaluatorSettings settings() {

@@ -6,7 +6,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.coordinator.Coordinator;
-import io.aitta.coordinator.Guessing;
+import io.aitta.coordinator.Reconnaissance;
 import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.TurnMessage;
 import io.aitta.coordinator.TurnSummary;
@@ -17,9 +17,9 @@ import io.aitta.kv.rows.SlotRanges;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.Step;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -95,8 +95,8 @@ public final class MemoryTable implements RowSource {
                 .coordinator(
                         lastTerm + 1,
                         () -> slotMap,
-                        new Guessing(
-                                Guessing.TRIES,
+                        new Reconnaissance(
+                                Reconnaissance.TRIES,
                                 id -> local.test(id) ? Optional.of(partitions.get(id)) : Optional.empty()));
     }
 
@@ -213,16 +213,18 @@ public final class MemoryTable implements RowSource {
             var get = GetOperation.newBuilder().setRows(read.rows()).build();
             return new TurnMessage.RowsRead(read, partition.get(get, nowMillis).getRows());
         }
-        var step = (TurnMessage.SendStep) message;
+        var step = (TurnMessage.SendLockRequest) message;
         var outcomes = partition.apply(
-                nowMillis, Operation.newBuilder().setStep(step.step()).build().toByteArray());
-        return new TurnMessage.Stepped(step, outcomes.get(0).getStep(), messages.size());
+                nowMillis,
+                Operation.newBuilder().setLock(step.lockRequest()).build().toByteArray());
+        return new TurnMessage.LockResponse(step, outcomes.get(0).getLock(), messages.size());
     }
 
-    List<Step> steps() {
+    List<LockRequest> steps() {
         return messages.stream()
-                .flatMap(message ->
-                        message instanceof TurnMessage.SendStep sent ? Stream.of(sent.step()) : Stream.empty())
+                .flatMap(message -> message instanceof TurnMessage.SendLockRequest sent
+                        ? Stream.of(sent.lockRequest())
+                        : Stream.empty())
                 .toList();
     }
 }

@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
-import static io.aitta.proto.record.v1.StepOutcome.Status.FENCED;
-import static io.aitta.proto.record.v1.StepOutcome.Status.GRANTED;
-import static io.aitta.proto.record.v1.StepOutcome.Status.MOVED;
-import static io.aitta.proto.record.v1.StepOutcome.Status.YIELDED;
+import static io.aitta.proto.record.v1.LockOutcome.Status.FENCED;
+import static io.aitta.proto.record.v1.LockOutcome.Status.GRANTED;
+import static io.aitta.proto.record.v1.LockOutcome.Status.MOVED;
+import static io.aitta.proto.record.v1.LockOutcome.Status.YIELDED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -20,6 +20,8 @@ import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.LockOutcome;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Rows;
@@ -27,8 +29,6 @@ import io.aitta.proto.record.v1.RowsRequest;
 import io.aitta.proto.record.v1.SessionRecord;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.Split;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.Wait;
@@ -38,7 +38,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The rules by which a partition treats its coordinator's Steps, and its own requests beside them. */
+/** The rules by which a partition treats its coordinator's lock requests, and its own requests beside them. */
 class PartitionLocksTest {
     private static final ByteString LANE = bytes("lane");
 
@@ -61,13 +61,13 @@ class PartitionLocksTest {
         return TurnNumber.newBuilder().setTerm(1).setCounter(counter).build();
     }
 
-    private static Step.Builder lock(long turn, String... keys) {
-        var step = Step.newBuilder().setTurn(turn(turn));
-        List.of(keys).forEach(key -> step.addKeys(bytes(key)));
-        return step;
+    private static LockRequest.Builder lock(long turn, String... keys) {
+        var lockRequest = LockRequest.newBuilder().setTurn(turn(turn));
+        List.of(keys).forEach(key -> lockRequest.addKeys(bytes(key)));
+        return lockRequest;
     }
 
-    private static Step.Builder lockAll(long turn) {
+    private static LockRequest.Builder lockAll(long turn) {
         return lock(turn).setAll(SlotRanges.encode(SlotRange.ALL));
     }
 
@@ -101,9 +101,9 @@ class PartitionLocksTest {
         return write(Commands.write(words));
     }
 
-    private StepOutcome step(Step.Builder step) {
-        return write(Operations.encode(Operation.newBuilder().setStep(step), null))
-                .getStep();
+    private LockOutcome lockRequest(LockRequest.Builder lockRequest) {
+        return write(Operations.encode(Operation.newBuilder().setLock(lockRequest), null))
+                .getLock();
     }
 
     /** Sends a lane's batch, in which the operation at each position belongs to the connection at that position. */
@@ -115,9 +115,9 @@ class PartitionLocksTest {
 
     @Test
     void theVersionsOfAWriteSetThatARecoveredCoordinatorHasLostAreNotIssuedAgain() {
-        long granted = step(lock(1, "a")).getRevision();
+        long granted = lockRequest(lock(1, "a")).getRevision();
 
-        step(Step.newBuilder()
+        lockRequest(LockRequest.newBuilder()
                 .setTurn(TurnNumber.newBuilder().setTerm(RecoveryEpochs.TERMS).setCounter(1)));
         redis("set", "a", "1");
 
@@ -126,7 +126,7 @@ class PartitionLocksTest {
     }
 
     @Test
-    void aPartitionWithoutStepsLogsNothingAboutLocks() {
+    void aPartitionWithoutLockRequestsLogsNothingAboutLocks() {
         redis("set", "a", "1");
 
         assertThat(entry.getRecordVersion()).isEqualTo(EffectsCodec.RECORD_VERSION);
@@ -134,14 +134,14 @@ class PartitionLocksTest {
     }
 
     @Test
-    void aStepReturnsTheRowsOfItsKeysAndTheirWatches() throws InvalidProtocolBufferException {
+    void aLockRequestReturnsTheRowsOfItsKeysAndTheirWatches() throws InvalidProtocolBufferException {
         redis("set", "a", "1");
         var unchanged = WatchedKey.newBuilder().setKey(bytes("a")).setVersion(1);
         redis("set", "b", "came and went");
         redis("del", "b");
         var wasMissing = WatchedKey.newBuilder().setKey(bytes("b")).setRevision(1);
 
-        var granted = step(lock(1, "a", "b").addWatched(unchanged).addWatched(wasMissing));
+        var granted = lockRequest(lock(1, "a", "b").addWatched(unchanged).addWatched(wasMissing));
 
         assertThat(granted.getStatus()).isEqualTo(GRANTED);
         assertThat(granted.getRevision()).isEqualTo(3);
@@ -153,9 +153,9 @@ class PartitionLocksTest {
 
     @Test
     void oneEntryAppliesTheWriteSetAndTakesTheNextLocks() {
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
 
-        step(lock(2, "b").setWrites(setting(1, "a", "new", 70).setTimestampMillis(1_500)));
+        lockRequest(lock(2, "b").setWrites(setting(1, "a", "new", 70).setTimestampMillis(1_500)));
 
         assertThat(entry.getChangesList()).map(Change::getKey).containsExactly(bytes("a"));
         assertThat(entry.getAppliedWrites().getTurn()).isEqualTo(turn(1));
@@ -168,13 +168,13 @@ class PartitionLocksTest {
 
     @Test
     void aWriteSetIsAppliedOnceAndAnOldTurnIsFencedAlsoAfterAFailover() {
-        step(lock(1, "a"));
-        step(lock(2).setWrites(setting(1, "a", "turn", 1)));
+        lockRequest(lock(1, "a"));
+        lockRequest(lock(2).setWrites(setting(1, "a", "turn", 1)));
         redis("set", "a", "later");
         evaluator = newPrimary();
 
-        assertThat(step(lock(1, "a")).getStatus()).isEqualTo(FENCED);
-        assertThat(step(lock(3).setWrites(setting(1, "a", "turn", 1))).getStatus())
+        assertThat(lockRequest(lock(1, "a")).getStatus()).isEqualTo(FENCED);
+        assertThat(lockRequest(lock(3).setWrites(setting(1, "a", "turn", 1))).getStatus())
                 .isEqualTo(GRANTED);
         assertThat(state.read("a")).contains("later");
         assertThat(evaluator.holdsLocks()).isFalse();
@@ -182,9 +182,9 @@ class PartitionLocksTest {
 
     @Test
     void locksAddUpWithinATurnAndSurviveAFailover() {
-        step(lock(1, "a"));
-        step(lock(1, "b"));
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
+        lockRequest(lock(1, "b"));
+        lockRequest(lock(1, "a"));
         evaluator = newPrimary();
 
         assertThat(redis("set", "a", "1").hasLocked()).isTrue();
@@ -197,7 +197,7 @@ class PartitionLocksTest {
     void operationsThatDeclareNoKeyRespectALockToo() {
         redis("rpush", "list", "1");
         redis("set", "weight1", "5");
-        step(lock(1, "weight1"));
+        lockRequest(lock(1, "weight1"));
 
         assertThat(redis("sort", "list", "by", "weight*", "store", "out").hasLocked())
                 .isTrue();
@@ -208,39 +208,39 @@ class PartitionLocksTest {
     @Test
     void writesThatHaveWaitedRunBeforeTheNextTurnLocksTheirKeyAgain() {
         byte[] append = Commands.write("append", "a", "!");
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         var outcomes =
                 batch(List.of(7, 7, 8), append, Commands.write("set", "b", "1"), Commands.write("set", "c", "1"));
         assertThat(outcomes).map(Outcome::hasLocked).containsExactly(true, true, false);
 
         var next = lock(2, "a").setWrites(setting(1, "a", "turn", 5));
-        assertThat(step(next).getStatus()).isEqualTo(YIELDED);
+        assertThat(lockRequest(next).getStatus()).isEqualTo(YIELDED);
         assertThat(result.recalled()).containsExactly(new LockWaits.Connection(LANE, 7));
-        assertThat(step(next).getStatus()).isEqualTo(YIELDED);
+        assertThat(lockRequest(next).getStatus()).isEqualTo(YIELDED);
         batch(List.of(7), append);
 
-        assertThat(step(next).getStatus()).isEqualTo(GRANTED);
+        assertThat(lockRequest(next).getStatus()).isEqualTo(GRANTED);
         assertThat(state.read("a")).contains("turn!");
     }
 
     @Test
     void aConnectionThatNeverReturnsDelaysOneTurnOnly() {
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         batch(List.of(7), Commands.write("set", "a", "1"));
-        assertThat(step(lock(2, "a")).getStatus()).isEqualTo(YIELDED);
+        assertThat(lockRequest(lock(2, "a")).getStatus()).isEqualTo(YIELDED);
 
         nowMillis += PartitionLocks.MAX_YIELD_MILLIS;
 
-        assertThat(step(lock(2, "a")).getStatus()).isEqualTo(GRANTED);
-        assertThat(step(lock(3, "a")).getStatus()).isEqualTo(GRANTED);
+        assertThat(lockRequest(lock(2, "a")).getStatus()).isEqualTo(GRANTED);
+        assertThat(lockRequest(lock(3, "a")).getStatus()).isEqualTo(GRANTED);
     }
 
     @Test
-    void aStepYieldsToASplitAndThenLearnsOfIt() {
-        step(lock(1, "a"));
+    void aLockRequestYieldsToASplitAndThenLearnsOfIt() {
+        lockRequest(lock(1, "a"));
         evaluator.yieldLocks(true);
-        assertThat(step(lock(1, "b")).getStatus()).isEqualTo(GRANTED);
-        assertThat(step(lock(2, "a")).getStatus()).isEqualTo(YIELDED);
+        assertThat(lockRequest(lock(1, "b")).getStatus()).isEqualTo(GRANTED);
+        assertThat(lockRequest(lock(2, "a")).getStatus()).isEqualTo(YIELDED);
 
         var upper = SlotRanges.encode(new SlotRange(8192, 16383));
         state.write(EffectsCodec.decode(
@@ -248,35 +248,35 @@ class PartitionLocksTest {
         evaluator = newPrimary();
 
         // The slot of "a" is 15495, and that of "b" is 3300.
-        assertThat(step(lock(2, "a", "b")).getStatus()).isEqualTo(MOVED);
-        assertThat(step(lockAll(2)).getStatus()).isEqualTo(MOVED);
+        assertThat(lockRequest(lock(2, "a", "b")).getStatus()).isEqualTo(MOVED);
+        assertThat(lockRequest(lockAll(2)).getStatus()).isEqualTo(MOVED);
         assertThat(evaluator.holdsLocks()).isFalse();
-        assertThat(step(lock(2, "b")).getStatus()).isEqualTo(GRANTED);
+        assertThat(lockRequest(lock(2, "b")).getStatus()).isEqualTo(GRANTED);
     }
 
     @Test
     void expirySkipsLockedKeys() {
         redis("set", "a", "1", "px", 1);
         redis("set", "b", "1", "px", 1);
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         nowMillis += 10;
 
         write(Operations.removeExpired(10));
         assertThat(state.values()).containsOnlyKeys(bytes("a"));
-        step(lockAll(2));
+        lockRequest(lockAll(2));
         assertThat(write(Operations.removeExpired(10)).getRemoveExpired().getLookedAt())
                 .isZero();
-        step(lock(3));
+        lockRequest(lock(3));
         write(Operations.removeExpired(10));
         assertThat(state.values()).isEmpty();
     }
 
     @Test
     void aFullDiskIsReportedButNeverRejectsAWriteSet() {
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         evaluator.rejectGrowth(Optional.of("full"));
 
-        var granted = step(lock(2, "a").setWrites(setting(1, "a", "new", 1)));
+        var granted = lockRequest(lock(2, "a").setWrites(setting(1, "a", "new", 1)));
 
         assertThat(granted.getGrowthRejection()).isEqualTo("full");
         assertThat(state.read("a")).contains("new");
@@ -294,11 +294,13 @@ class PartitionLocksTest {
                 .setKeysChecksum(Operations.checksum(Operation.parseFrom(operation)));
         var outcome = Outcome.newBuilder().setMarker(true).build();
 
-        assertThat(step(lock(1, "a").addSessions(probe)).getKnownOutcomesList()).containsExactly(ByteString.EMPTY);
+        assertThat(lockRequest(lock(1, "a").addSessions(probe)).getKnownOutcomesList())
+                .containsExactly(ByteString.EMPTY);
         assertThat(write(operation).hasLocked()).isTrue();
         var writes = setting(1, "a", "once", 1).addSessions(probe.clone().setOutcome(outcome.toByteString()));
 
-        assertThat(step(lock(2, "a").addSessions(probe).setWrites(writes)).getKnownOutcomesList())
+        assertThat(lockRequest(lock(2, "a").addSessions(probe).setWrites(writes))
+                        .getKnownOutcomesList())
                 .containsExactly(outcome.toByteString());
         assertThat(write(operation)).isEqualTo(outcome);
         assertThat(state.read("a")).contains("once");
@@ -312,11 +314,11 @@ class PartitionLocksTest {
         for (long sequence = 1; sequence <= 2; sequence++) {
             writes.addSessions(SessionRecord.newBuilder().setStamp(stamp.setSequence(sequence)));
         }
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         write(Operations.set(
                 bytes("b"), bytes("1"), stamp.setAcknowledgedBelow(2).build()));
 
-        step(lock(2).setWrites(writes));
+        lockRequest(lock(2).setWrites(writes));
 
         assertThat(state.read("a")).contains("new");
     }
@@ -329,9 +331,9 @@ class PartitionLocksTest {
         var wait = Wait.newBuilder().setLane(LANE).setWaiter(1);
         write(Operations.with(
                 Commands.write("blpop", "queue", 0), Operation.newBuilder().setWait(wait)));
-        step(lock(1, "queue"));
+        lockRequest(lock(1, "queue"));
 
-        var granted = step(lock(2, "queue")
+        var granted = lockRequest(lock(2, "queue")
                 .setWrites(TurnWrites.newBuilder().setTurn(turn(1)).addAllChanges(push)));
 
         assertThat(granted.getRows(0).getRow()).isEmpty();
@@ -344,15 +346,16 @@ class PartitionLocksTest {
     void aWriteSetMayDeleteAllKeysOnlyUnderALockOfAll() {
         redis("set", "a", "1");
         var flush = Change.newBuilder().setKind(Change.Kind.RANGE_DELETED).setVersion(2);
-        step(lockAll(1));
+        lockRequest(lockAll(1));
         assertThat(redis("set", "any", "1").hasLocked()).isTrue();
 
-        step(lock(2, "a").setWrites(TurnWrites.newBuilder().setTurn(turn(1)).addChanges(flush)));
+        lockRequest(
+                lock(2, "a").setWrites(TurnWrites.newBuilder().setTurn(turn(1)).addChanges(flush)));
 
         assertThat(state.values()).isEmpty();
         var unlocked =
                 lock(3).setWrites(TurnWrites.newBuilder().setTurn(turn(2)).addChanges(flush));
-        assertThatThrownBy(() -> step(unlocked)).isInstanceOf(Invariant.Broken.class);
+        assertThatThrownBy(() -> lockRequest(unlocked)).isInstanceOf(Invariant.Broken.class);
     }
 
     private void forceRecovery() {
@@ -364,10 +367,10 @@ class PartitionLocksTest {
     /** The write set is one that release 0.3.0 has stored: it has no recovery epoch. */
     @Test
     void aRecoveredPartitionThatLacksALockDropsTheWholeWriteSetAndUnlocks() {
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         forceRecovery();
 
-        step(lock(2).setWrites(setting(1, "a", "new", 9)
+        lockRequest(lock(2).setWrites(setting(1, "a", "new", 9)
                 .mergeFrom(setting(1, "b", "new", 9).build())));
 
         assertThat(state.values()).isEmpty();
@@ -376,11 +379,11 @@ class PartitionLocksTest {
 
     @Test
     void aRecoveredPartitionThatHasKeptItsLocksAppliesTheWriteSet() {
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         forceRecovery();
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
 
-        step(lock(2).setWrites(setting(1, "a", "new", 9).setRecoveryEpoch(0)));
+        lockRequest(lock(2).setWrites(setting(1, "a", "new", 9).setRecoveryEpoch(0)));
 
         assertThat(state.read("a")).contains("new");
     }
@@ -389,9 +392,9 @@ class PartitionLocksTest {
     void aLostLockThatIsTakenAgainAdmitsNoWriteSetFromBeforeTheRecovery() {
         forceRecovery();
         redis("set", "a", "after the recovery");
-        step(lockAll(1));
+        lockRequest(lockAll(1));
 
-        step(lock(2).setWrites(setting(1, "a", "stale", 9).setRecoveryEpoch(0)));
+        lockRequest(lock(2).setWrites(setting(1, "a", "stale", 9).setRecoveryEpoch(0)));
 
         assertThat(state.read("a")).contains("after the recovery");
     }
@@ -399,16 +402,16 @@ class PartitionLocksTest {
     @Test
     void aRecoveryExcusesNoMissingLockOfALaterTurn() {
         forceRecovery();
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
 
         var unlocked = lock(2).setWrites(setting(1, "b", "new", 9).setRecoveryEpoch(1));
 
-        assertThatThrownBy(() -> step(unlocked)).isInstanceOf(Invariant.Broken.class);
+        assertThatThrownBy(() -> lockRequest(unlocked)).isInstanceOf(Invariant.Broken.class);
     }
 
     @Test
     void aRecoveredReplicaServesNoRowsForLocksFromBeforeTheRecovery() {
-        step(lock(1, "a"));
+        lockRequest(lock(1, "a"));
         var locks = new LockedKeys(state.applied.getLocks());
         var read = RowsRequest.newBuilder().setTurn(turn(1));
 

@@ -6,11 +6,11 @@ enum TurnBug {
 
     // ---- the six rules of the protocol ---------------------------------------------------------------------------
 
-    /** A partition accepts the Step of an earlier turn. */
+    /** A partition accepts the lock request of an earlier turn. */
     NO_FENCE,
     /** A partition applies a write set whose locks it no longer holds. */
     WRITE_SET_TWICE,
-    /** Only the first Step after a commit has the write set. */
+    /** Only the first lock request after a commit has the write set. */
     WRITE_SET_SENT_ONCE,
     READ_IGNORES_LOCK,
     WRITE_IGNORES_LOCK,
@@ -23,7 +23,7 @@ enum TurnBug {
 
     /** A new primary of the coordinator finds no stored write sets. */
     WRITE_SET_NOT_STORED,
-    /** A partition never asks for a Step, so the locks of an unfinished turn stay. */
+    /** A partition never asks for a lock request, so the locks of an unfinished turn stay. */
     PARTITION_NEVER_ASKS,
     /** A write that is set aside at a lock does not hold up the later writes of its connection. */
     LOCKED_WRITE_IS_OVERTAKEN,
@@ -31,7 +31,7 @@ enum TurnBug {
     SET_ASIDE_WRITE_IS_OVERTAKEN,
     /** Rows are read from a replica that has not applied the locks. */
     ROWS_FROM_LAGGING_REPLICA,
-    /** A further Step of a turn returns the rows of undeclared keys, but does not lock them. */
+    /** A further lock request of a turn returns the rows of undeclared keys, but does not lock them. */
     UNDECLARED_KEY_IS_NOT_LOCKED,
     /** WATCH compares only versions, and misses a key that was created and removed. */
     WATCH_IGNORES_HISTORY,

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.RecoveryEpochs;
 import io.aitta.coordinator.Coordinator;
-import io.aitta.coordinator.Guessing;
+import io.aitta.coordinator.Reconnaissance;
 import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.StoredWriteSets;
 import io.aitta.coordinator.TurnMessage;
@@ -18,9 +18,9 @@ import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
+import io.aitta.proto.record.v1.LockOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -45,10 +45,10 @@ final class TurnCoordinator {
     private final Set<Map.Entry<Integer, TurnNumber>> sentWriteSets = new HashSet<>();
     private Primary current;
 
-    /** The partitions whose Steps with a write set are lost, so that they keep their locks. */
+    /** The partitions whose lock requests with a write set are lost, so that they keep their locks. */
     final Set<Integer> missingWriteSets = new HashSet<>();
 
-    /** The Steps to these partitions stay in the network. */
+    /** The lock requests to these partitions stay in the network. */
     final Set<Integer> delayedLocks = new HashSet<>();
 
     TurnCoordinator(TurnWorld world) {
@@ -120,7 +120,7 @@ final class TurnCoordinator {
                     .coordinator(
                             term,
                             () -> world.slotMap,
-                            new Guessing(world.random.nextInt(Guessing.TRIES + 1), this::hintsOf));
+                            new Reconnaissance(world.random.nextInt(Reconnaissance.TRIES + 1), this::hintsOf));
             running.add(this);
             world.after(0, this::tick);
         }
@@ -254,7 +254,7 @@ final class TurnCoordinator {
             Runnable fail = () -> respond.accept(new TurnMessage.Failed(message, "no response"));
             // Usually the transport notices a loss before the timeout.
             world.after(world.chance(0.3) ? message.timeoutNanos() : (5 + world.random.nextInt(300)) * MILLI, fail);
-            if (message instanceof TurnMessage.SendStep step) {
+            if (message instanceof TurnMessage.SendLockRequest step) {
                 boolean isFar = world.isMostlyLocal && world.hasFaults && step.partition() == 0;
                 world.after(isFar ? world.random.nextInt(280) * MILLI : 0, () -> sendStep(step, respond));
             } else if (message instanceof TurnMessage.ReadRows read) {
@@ -265,8 +265,8 @@ final class TurnCoordinator {
             }
         }
 
-        private void sendStep(TurnMessage.SendStep message, Consumer<TurnMessage.Response> respond) {
-            var step = message.step();
+        private void sendStep(TurnMessage.SendLockRequest message, Consumer<TurnMessage.Response> respond) {
+            var step = message.lockRequest();
             if (delayedLocks.contains(message.partition())) {
                 world.after(MILLI, () -> sendStep(message, respond));
                 return;
@@ -274,27 +274,28 @@ final class TurnCoordinator {
             if (step.hasWrites() && missingWriteSets.contains(message.partition())) {
                 return;
             }
-            world.trace(
-                    () -> "Step " + term + "." + step.getTurn().getCounter() + " to " + message.partition() + " locks "
-                            + (step.hasAll()
-                                    ? "all"
-                                    : step.getKeysList().stream()
-                                            .map(ByteString::toStringUtf8)
-                                            .toList()));
+            world.trace(() -> "lock request " + term + "." + step.getTurn().getCounter() + " to " + message.partition()
+                    + " locks "
+                    + (step.hasAll()
+                            ? "all"
+                            : step.getKeysList().stream()
+                                    .map(ByteString::toStringUtf8)
+                                    .toList()));
             boolean dropsWrites = world.bug == TurnBug.WRITE_SET_SENT_ONCE
                     && !sentWriteSets.add(
                             Map.entry(message.partition(), step.getWrites().getTurn()));
             var sent = dropsWrites ? step.toBuilder().clearWrites().build() : step;
             world.send(() -> Optional.ofNullable(world.partitions.get(message.partition()))
-                    .ifPresent(partition -> partition.step(sent, (outcomes, index) -> {
-                        assertThat(outcomes.get(0).hasStep()).as("%s", outcomes).isTrue();
-                        world.count("a Step is " + outcomes.get(0).getStep().getStatus());
-                        respond.accept(new TurnMessage.Stepped(
-                                message, plantIn(outcomes.get(0).getStep()), index));
+                    .ifPresent(partition -> partition.lockRequest(sent, (outcomes, index) -> {
+                        assertThat(outcomes.get(0).hasLock()).as("%s", outcomes).isTrue();
+                        world.count(
+                                "a lock request is " + outcomes.get(0).getLock().getStatus());
+                        respond.accept(new TurnMessage.LockResponse(
+                                message, plantIn(outcomes.get(0).getLock()), index));
                     })));
         }
 
-        private StepOutcome plantIn(StepOutcome outcome) {
+        private LockOutcome plantIn(LockOutcome outcome) {
             var planted = outcome.toBuilder();
             switch (world.bug) {
                 case WATCH_IGNORES_HISTORY ->

@@ -20,13 +20,13 @@ import io.aitta.kv.space.Turns;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Locks;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.Split;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepWanted;
+import io.aitta.proto.record.v1.UnlockWanted;
 import io.aitta.proto.record.v1.WatermarkRequest;
 import io.aitta.proto.record.v1.WatermarkResponse;
 import io.aitta.proto.v1.RedisReply;
@@ -145,44 +145,48 @@ final class TurnPartition {
         }
     }
 
-    void step(Step step, Reply reply) {
+    void lockRequest(LockRequest lockRequest, Reply reply) {
         if (!isDown()) {
             byte[] operation =
-                    Operation.newBuilder().setStep(plantIn(step)).build().toByteArray();
+                    Operation.newBuilder().setLock(plantIn(lockRequest)).build().toByteArray();
             var before = primary.applied.getLocks();
             evaluate(new Request(null, List.of(operation)), (outcomes, index) -> {
                 reply.accept(outcomes, index);
-                world.recoveries.onResponse(this, step);
+                world.recoveries.onResponse(this, lockRequest);
             });
-            if (world.bug == TurnBug.UNDECLARED_KEY_IS_NOT_LOCKED && new LockedKeys(before).areHeldBy(step.getTurn())) {
+            if (world.bug == TurnBug.UNDECLARED_KEY_IS_NOT_LOCKED
+                    && new LockedKeys(before).areHeldBy(lockRequest.getTurn())) {
                 commitAll();
                 replaceLocks(before.toBuilder());
             }
         }
     }
 
-    private Step plantIn(Step step) {
+    private LockRequest plantIn(LockRequest lockRequest) {
         var locks = primary.applied.getLocks();
-        int order = Turns.ORDER.compare(step.getTurn(), locks.getTurn());
+        int order = Turns.ORDER.compare(lockRequest.getTurn(), locks.getTurn());
         if (world.bug == TurnBug.NO_FENCE && order < 0) {
             replaceLocks(Locks.newBuilder());
-        } else if (world.bug == TurnBug.WRITE_SET_TWICE && order >= 0 && step.hasWrites()) {
-            replaceLocks(Locks.newBuilder().setTurn(step.getWrites().getTurn()).setAll(true));
+        } else if (world.bug == TurnBug.WRITE_SET_TWICE && order >= 0 && lockRequest.hasWrites()) {
+            replaceLocks(Locks.newBuilder()
+                    .setTurn(lockRequest.getWrites().getTurn())
+                    .setAll(true));
         } else if (world.bug == TurnBug.FULL_DISK_REJECTS_WRITE_SET && world.time.nanos() < fullUntilNanos) {
-            return step.toBuilder().clearWrites().build();
-        } else if (world.bug == TurnBug.TIME_IS_NOT_RAISED && step.hasWrites()) {
-            var writes = step.getWrites().toBuilder().clearTimestampMillis().clearTimeMicros();
-            return step.toBuilder().setWrites(writes).build();
-        } else if (world.bug == TurnBug.LOST_LOCK_IS_TAKEN_AGAIN && step.hasWrites()) {
-            var writes = step.getWrites().toBuilder().clearRecoveryEpoch();
-            return step.toBuilder().setWrites(writes).build();
+            return lockRequest.toBuilder().clearWrites().build();
+        } else if (world.bug == TurnBug.TIME_IS_NOT_RAISED && lockRequest.hasWrites()) {
+            var writes =
+                    lockRequest.getWrites().toBuilder().clearTimestampMillis().clearTimeMicros();
+            return lockRequest.toBuilder().setWrites(writes).build();
+        } else if (world.bug == TurnBug.LOST_LOCK_IS_TAKEN_AGAIN && lockRequest.hasWrites()) {
+            var writes = lockRequest.getWrites().toBuilder().clearRecoveryEpoch();
+            return lockRequest.toBuilder().setWrites(writes).build();
         } else if (world.bug == TurnBug.LOST_LOCK_IS_NOT_EXPECTED
-                && step.hasWrites()
-                && locks.getRecoveryEpoch() == step.getWrites().getRecoveryEpoch()) {
-            var writes = step.getWrites().toBuilder().setRecoveryEpoch(Long.MAX_VALUE);
-            return step.toBuilder().setWrites(writes).build();
+                && lockRequest.hasWrites()
+                && locks.getRecoveryEpoch() == lockRequest.getWrites().getRecoveryEpoch()) {
+            var writes = lockRequest.getWrites().toBuilder().setRecoveryEpoch(Long.MAX_VALUE);
+            return lockRequest.toBuilder().setWrites(writes).build();
         }
-        return step;
+        return lockRequest;
     }
 
     /** For planting a bug. Returns false, and does nothing, while entries are pending. */
@@ -332,12 +336,12 @@ final class TurnPartition {
             if (world.bug == TurnBug.UNLOCK_BY_TIMEOUT) {
                 replaceLocks(locks.toBuilder().clearKeys().clearAll());
             } else if (world.bug != TurnBug.PARTITION_NEVER_ASKS) {
-                world.count("a partition asks for a Step");
-                var wanted = StepWanted.newBuilder().setPartition(id).setTurn(locks.getTurn());
+                world.count("a partition asks for a lock request");
+                var wanted = UnlockWanted.newBuilder().setPartition(id).setTurn(locks.getTurn());
                 var request = new Request(
                         null,
                         List.of(Operation.newBuilder()
-                                .setStepWanted(wanted)
+                                .setUnlockWanted(wanted)
                                 .build()
                                 .toByteArray()));
                 world.send(() -> world.coordinator.write(request, (outcomes, index) -> {}));

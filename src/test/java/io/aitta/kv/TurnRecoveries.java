@@ -11,7 +11,7 @@ import io.aitta.kv.space.Turns;
 import io.aitta.proto.record.v1.AppliedWrites;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
-import io.aitta.proto.record.v1.Step;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -101,19 +101,19 @@ final class TurnRecoveries {
 
     // ---- recoveries ---------------------------------------------------------------------------------------------
 
-    /** Aims recoveries at the time when the coordinator has begun to rely on a Step, most of all one with locks. */
-    void onResponse(TurnPartition partition, Step step) {
-        boolean locks = step.hasAll() || step.getKeysCount() > 0;
+    /** Aims recoveries at the time when the coordinator has begun to rely on a lock request, most of all one with locks. */
+    void onResponse(TurnPartition partition, LockRequest lockRequest) {
+        boolean locks = lockRequest.hasAll() || lockRequest.getKeysCount() > 0;
         if (!world.hasRecoveries || !world.hasFaults || !world.chance(locks ? 0.12 : 0.01)) {
             return;
         }
         world.after(world.random.nextLong(world.chance(0.7) ? MILLI / 2 : 5 * MILLI), () -> {
             inject(partition);
-            // A client uses a key that may no longer be locked, and then a duplicate of the Step arrives.
-            if (step.getKeysCount() > 0 && world.chance(0.5)) {
-                byte[] pop = Commands.write("lpop", world.pick(step.getKeysList()));
+            // A client uses a key that may no longer be locked, and then a duplicate of the lock request arrives.
+            if (lockRequest.getKeysCount() > 0 && world.chance(0.5)) {
+                byte[] pop = Commands.write("lpop", world.pick(lockRequest.getKeysList()));
                 partition.write(new Evaluator.Request(null, List.of(pop)), (outcomes, index) -> {});
-                world.send(() -> partition.step(step, (outcomes, index) -> {}));
+                world.send(() -> partition.lockRequest(lockRequest, (outcomes, index) -> {}));
             }
         });
     }
@@ -123,13 +123,13 @@ final class TurnRecoveries {
         recoversOnlyCoordinator |= recoveryEpoch++ == 0 && world.chance(0.25);
         boolean isNewCluster = !recoversOnlyCoordinator && world.chance(0.3);
         boolean recoversCoordinator = recoversOnlyCoordinator || world.chance(isNewCluster ? 0.8 : 0.2);
-        var kept = new ArrayList<AffectedTurns.Kept>();
+        var kept = new ArrayList<AffectedTurns.Survivor>();
         for (var partition : world.partitions.values()) {
             boolean isRecovered = isNewCluster ? world.chance(0.8) : !recoversCoordinator && partition == chosen;
             if (isRecovered) {
                 recover(partition);
             }
-            kept.add(new AffectedTurns.Kept(AffectedTurns.stateOf(partition.locks()), !isRecovered));
+            kept.add(new AffectedTurns.Survivor(AffectedTurns.stateOf(partition.locks()), !isRecovered));
         }
         if (recoversCoordinator) {
             world.count("the coordinator is recovered");

@@ -90,7 +90,7 @@ class WatermarkReaderTest {
     }
 
     @Test
-    void removalsAndExpiryOfOtherKeysCostNoRound() {
+    void removalsAndExpiryOfOtherKeysCostNoPass() {
         write("set", "a", 1, "px", 60_000);
         var mget = divide(
                 Stream.concat(Stream.of("mget", "a"), IntStream.range(0, 500).boxed())
@@ -134,11 +134,11 @@ class WatermarkReaderTest {
     }
 
     @Test
-    void aKeyThatIsWrittenConstantlyEndsTheRoundsAndThePipeline() {
+    void aKeyThatIsWrittenConstantlyEndsThePassesAndThePipeline() {
         beforeRequest = () -> write("incr", "a");
 
         assertThat(read(divide("mget", "a", "b"))).isEmpty();
-        assertThat(requests).isEqualTo(2 * WatermarkReader.MAX_ROUNDS);
+        assertThat(requests).isEqualTo(2 * WatermarkReader.MAX_PASSES);
         assertThat(read(divide("get", "b"), divide("get", "d"), divide("get", "a"), divide("get", "b")))
                 .hasSize(2);
     }
@@ -221,8 +221,8 @@ class WatermarkReaderTest {
 
     private void step(int turn, String... lockedKeys) {
         var operation = Operation.newBuilder();
-        operation.getStepBuilder().getTurnBuilder().setTerm(1).setCounter(turn);
-        Stream.of(lockedKeys).map(ByteString::copyFromUtf8).forEach(operation.getStepBuilder()::addKeys);
+        operation.getLockBuilder().getTurnBuilder().setTerm(1).setCounter(turn);
+        Stream.of(lockedKeys).map(ByteString::copyFromUtf8).forEach(operation.getLockBuilder()::addKeys);
         apply(operation.build().toByteArray());
     }
 

@@ -2,12 +2,12 @@ package io.aitta.sim;
 
 import io.aitta.common.NodeId;
 import io.aitta.raft.Membership;
-import io.aitta.topology.Halving;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Preference;
 import io.aitta.topology.Regions;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.TopologyCommand.ByAdmin;
@@ -227,7 +227,9 @@ final class ClusterTrouble {
             now.moves().inProgress().stream()
                     .map(Move::partition)
                     .filter(id -> id.table().equals("t")
-                            && Halving.buckets(now.partition(id).orElseThrow().slots()) > 1)
+                            && SplitPoints.buckets(
+                                            now.partition(id).orElseThrow().slots())
+                                    > 1)
                     .findFirst()
                     .ifPresent(id -> {
                         var next = now.toBuilder();

@@ -31,9 +31,9 @@ import io.aitta.proto.v1.SplitTableResponse;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
-import io.aitta.topology.Halving;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.reconciler.SplitAdvice;
 import java.util.List;
 import java.util.Optional;
@@ -123,7 +123,7 @@ record TableService(
 
     private static SplitTableResponse plan(long epoch, List<PartitionInfo> partitions, SplitTableRequest request) {
         var response = SplitTableResponse.newBuilder().setEpoch(epoch);
-        for (SlotRange slots : Halving.plan(partitions, request.getPartitions())) {
+        for (SlotRange slots : SplitPoints.plan(partitions, request.getPartitions())) {
             partitions.stream()
                     .filter(source -> source.slots().contains(slots))
                     .forEach(source -> response.addPartitionsBuilder()

@@ -52,7 +52,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
     private final Map<PartitionId, Partition> partitions = new ConcurrentHashMap<>();
     private final AtomicLong keptBytes = new AtomicLong();
 
-    private record Kept(Published published, long timestampMillis) {
+    private record Retained(Published published, long timestampMillis) {
         long heapBytes() {
             return published.getSerializedSize() + (long) MESSAGE_OVERHEAD_BYTES * published.getMessagesCount();
         }
@@ -83,7 +83,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
         if (entry.command() instanceof Command.Data data) {
             var effects = EffectsCodec.decodePublished(data.batch());
             if (effects.hasPublished()) {
-                partition(id).keep(new Kept(effects.getPublished(), effects.getTimestampMillis()), isPrimary);
+                partition(id).keep(new Retained(effects.getPublished(), effects.getTimestampMillis()), isPrimary);
             }
         }
         // A new primary applies the empty entry that begins its term, and so sends what its predecessor left
@@ -131,7 +131,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
      * Whether messages are too old to be sent again. That includes all messages from before this process started: a
      * replica that restarts applies old entries again, and cannot know whether their messages were delivered.
      */
-    private boolean isOutdated(Kept kept) {
+    private boolean isOutdated(Retained kept) {
         long uptimeMillis = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - startedNanos);
         return clock.millis() - kept.timestampMillis() > Math.min(KEEP_MILLIS, uptimeMillis);
     }
@@ -143,7 +143,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
          * is not confirmed. Oldest first.
          */
         @GuardedBy("this")
-        private final ArrayDeque<Kept> kept = new ArrayDeque<>();
+        private final ArrayDeque<Retained> kept = new ArrayDeque<>();
 
         @GuardedBy("this")
         private final TreeMap<Long, CompletableFuture<Void>> waiters = new TreeMap<>();
@@ -160,7 +160,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
             this.id = id;
         }
 
-        synchronized void keep(Kept entry, boolean isPrimary) {
+        synchronized void keep(Retained entry, boolean isPrimary) {
             if (entry.published().getSequence() > confirmed) {
                 if (!isPrimary) {
                     forgetWhile(oldest -> isOutdated(oldest) || keptBytes.get() > MAX_KEPT_BYTES);
@@ -170,7 +170,7 @@ public final class CommittedMessages implements PublicationHandler, Publisher, B
             }
         }
 
-        synchronized void forgetWhile(Predicate<Kept> condition) {
+        synchronized void forgetWhile(Predicate<Retained> condition) {
             while (!kept.isEmpty() && condition.test(kept.peek())) {
                 keptBytes.addAndGet(-kept.remove().heapBytes());
             }

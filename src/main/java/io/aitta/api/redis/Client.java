@@ -85,8 +85,8 @@ public final class Client extends Recipient {
     boolean followsRedirects;
 
     /**
-     * The routes with which commands are planned; null means the node's newest routes. They do not change while steps
-     * are queued, so that all steps on a key share a {@link PartitionQueue}, even if the key's partition splits.
+     * The routes with which commands are planned; null means the node's newest routes. They do not change while fragments
+     * are queued, so that all fragments on a key share a {@link PartitionQueue}, even if the key's partition splits.
      */
     @Nullable
     RoutingTable routes;

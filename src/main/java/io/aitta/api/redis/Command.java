@@ -16,9 +16,9 @@ import java.util.List;
  * @param exclusive whether the command runs with no other command of its connection in progress: it waits for all
  *     earlier ones, and later ones wait for it
  */
-public record Command(String name, int arity, Right right, Keys keys, boolean exclusive, Handler handler) {
+public record Command(String name, int arity, Permission right, Keys keys, boolean exclusive, Handler handler) {
     /** The permission that a command needs. */
-    public enum Right {
+    public enum Permission {
         /** None. Such a command authenticates the client, or resets or closes the connection. */
         OPEN,
         /** Any valid token. */
@@ -91,12 +91,12 @@ public record Command(String name, int arity, Right right, Keys keys, boolean ex
         var flags = new ArrayList<String>();
         // EVAL and EVALSHA get neither flag: they require only the right to read, but their scripts may write.
         if (keys != Keys.NONE && !name.equals("eval") && !name.equals("evalsha")) {
-            flags.add(right == Right.WRITE ? "write" : "readonly");
+            flags.add(right == Permission.WRITE ? "write" : "readonly");
         }
         if (publishes() || changesSubscriptions()) {
             flags.add("pubsub");
         }
-        if (right == Right.OPEN) {
+        if (right == Permission.OPEN) {
             flags.add("no_auth");
         }
         if (keys.isMovable()) {

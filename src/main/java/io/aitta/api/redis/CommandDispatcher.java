@@ -4,7 +4,7 @@ import io.aitta.api.LogLimiter;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.TableNames;
-import io.aitta.api.redis.Command.Right;
+import io.aitta.api.redis.Command.Permission;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.KeyHash;
@@ -32,7 +32,7 @@ public final class CommandDispatcher {
     private static final Logger LOG = LoggerFactory.getLogger(CommandDispatcher.class);
     /** The placeholder for unknown commands. */
     private static final Command UNKNOWN =
-            new Command("unknown", -1, Right.OPEN, Keys.NONE, false, CommandDispatcher::unknown);
+            new Command("unknown", -1, Permission.OPEN, Keys.NONE, false, CommandDispatcher::unknown);
 
     private static final int ARGUMENTS_SHOWN = 128;
 
@@ -64,8 +64,8 @@ public final class CommandDispatcher {
         operations.put(command, recorder.operation("redis_" + command, kind));
     }
 
-    private static Kind kind(Right right) {
-        return right == Right.READ ? Kind.READ : right == Right.WRITE ? Kind.WRITE : Kind.OTHER;
+    private static Kind kind(Permission right) {
+        return right == Permission.READ ? Kind.READ : right == Permission.WRITE ? Kind.WRITE : Kind.OTHER;
     }
 
     /** @param arguments at least the command's name */
@@ -194,21 +194,21 @@ public final class CommandDispatcher {
         }
         request.isAdmitted = true;
         // Keep AUTH and HELLO out of the slow log, because their arguments contain tokens.
-        if (command.right() != Right.OPEN) {
+        if (command.right() != Permission.OPEN) {
             String selected = client.table;
             context.setCommand(() -> SlowLogEntry.of(request, selected));
         }
         var plan = command.handler().plan(request);
         if ((plan instanceof Waiter waiter ? waiter.attempt : plan) instanceof Plan.Keyed keyed
-                && (keyed.steps().size() == 1 || command.name().equals("exec"))) {
-            keyed.steps().forEach(step -> step.describeIn(context));
+                && (keyed.fragments().size() == 1 || command.name().equals("exec"))) {
+            keyed.fragments().forEach(fragment -> fragment.describeIn(context));
         }
         int key = command.keys().isMovable()
                 ? command.keysOf(request).stream().findFirst().orElse(0)
                 : command.keys().first();
         if (key > 0 && (plan instanceof Waiter waiter ? waiter.attempt : plan) instanceof Plan.Keyed keyed) {
-            if (keyed.steps().size() == 1) {
-                context.setKey(keyed.steps().get(0).partition, request.raw(key));
+            if (keyed.fragments().size() == 1) {
+                context.setKey(keyed.fragments().get(0).partition, request.raw(key));
             }
             if (client.followsRedirects) {
                 redirect(request, keyed);
@@ -230,9 +230,10 @@ public final class CommandDispatcher {
 
     /** Redirects a cluster-mode client to the primary, if all keys are in one partition. */
     private void redirect(Request request, Plan.Keyed plan) {
-        boolean mayBeAnyReplica = request.client.readLevel != ReadLevel.STRONG && request.command.right() == Right.READ;
-        var partitions = plan.steps().stream()
-                .map(step -> step.partition)
+        boolean mayBeAnyReplica =
+                request.client.readLevel != ReadLevel.STRONG && request.command.right() == Permission.READ;
+        var partitions = plan.fragments().stream()
+                .map(fragment -> fragment.partition)
                 .distinct()
                 .limit(2)
                 .toList();

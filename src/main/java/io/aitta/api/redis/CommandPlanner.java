@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Plans a {@link DataCommand}, using only the properties with which it is registered. A command becomes one atomic
- * {@link Step}, except that a client that reads from replicas gets a step for each key of an MGET over several
+ * {@link Fragment}, except that a client that reads from replicas gets a fragment for each key of an MGET over several
  * partitions. Each instance serves one request.
  */
 public final class CommandPlanner {
@@ -54,13 +54,13 @@ public final class CommandPlanner {
     }
 
     Plan plan() {
-        var steps = steps();
-        return new Plan.Keyed(steps, replies -> reply(steps, replies));
+        var fragments = fragments();
+        return new Plan.Keyed(fragments, replies -> reply(fragments, replies));
     }
 
-    private Reply reply(List<Step> steps, List<RedisReply> replies) {
-        // The outcome is null within a transaction, whose commands run as one combined step.
-        var outcome = steps.get(0).outcome;
+    private Reply reply(List<Fragment> fragments, List<RedisReply> replies) {
+        // The outcome is null within a transaction, whose commands run as one combined fragment.
+        var outcome = fragments.get(0).outcome;
         if (outcome != null && outcome.hasPacked()) {
             return new PackedReply(outcome.getPacked(), replies.get(0));
         }
@@ -72,31 +72,31 @@ public final class CommandPlanner {
     }
 
     /**
-     * Returns the step that reads a page of HGETALL or HKEYS.
+     * Returns the fragment that reads a page of HGETALL or HKEYS.
      *
      * @param cursor the {@code next} of the previous page; null for the first one
      * @param maxFields at least 1
      */
-    public Step page(@Nullable ByteString cursor, int maxFields) {
+    public Fragment page(@Nullable ByteString cursor, int maxFields) {
         var page = whole.toBuilder().setMaxItems(maxFields);
         if (cursor != null) {
             page.setCursor(cursor);
         }
-        return step(slotAt(1), page.build());
+        return fragment(slotAt(1), page.build());
     }
 
-    public List<Step> steps() {
+    public List<Fragment> fragments() {
         var keys = Lists.transform(command.keyPositions(whole), whole::getArguments);
         boolean isDivisible = command.split() != DataCommand.Split.NEVER;
         var slots = KeySlots.of(keys, List.of(whole));
         if (isDivisible && readsReplicasOfSeveralPartitions(slots)) {
             return byKey();
         }
-        var step = step(slots, whole);
-        if (!isDivisible || !step.isRead() || step.isForCoordinator()) {
+        var fragment = fragment(slots, whole);
+        if (!isDivisible || !fragment.isRead() || fragment.isForCoordinator()) {
             request.requireRequestFits(whole);
         }
-        return List.of(step);
+        return List.of(fragment);
     }
 
     /** Such a read may be stale, and so need not show one state either. */
@@ -107,11 +107,11 @@ public final class CommandPlanner {
                 && request.table().idOf(slots).isCoordinator();
     }
 
-    /** Divides the command into one step for each key. */
-    List<Step> byKey() {
+    /** Divides the command into one fragment for each key. */
+    List<Fragment> byKey() {
         var arguments = whole.getArgumentsList();
         return command.keyPositions(whole).stream()
-                .map(key -> step(slotAt(key), command.with(arguments.subList(key, key + 1))))
+                .map(key -> fragment(slotAt(key), command.with(arguments.subList(key, key + 1))))
                 .toList();
     }
 
@@ -127,10 +127,10 @@ public final class CommandPlanner {
                 .build();
     }
 
-    private Step step(SlotRange slots, RedisCommand part) {
+    private Fragment fragment(SlotRange slots, RedisCommand part) {
         var sent = requestOf(part);
         if (!command.isRead()) {
-            return new Step(request.table(), slots, sent, null);
+            return new Fragment(request.table(), slots, sent, null);
         }
         var read = GetOperation.newBuilder()
                 .setRedis(sent)
@@ -138,6 +138,6 @@ public final class CommandPlanner {
         if (command.access() == Access.READ_VALUE && (command.keys() == Keys.ONE || part.getArgumentsCount() == 2)) {
             read.setKey(part.getArguments(command.keys().first()));
         }
-        return new Step(request.table(), slots, sent, read.build());
+        return new Fragment(request.table(), slots, sent, read.build());
     }
 }

@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  * read a reply, and both sides would wait forever. All that the connection holds is charged to the memory budget, which
  * may close it.
  *
- * <p>The connection runs in <em>turns</em>, which are tasks in the rounds of its {@link RoundEventLoop} and never
- * overlap. "The connection's thread" is the thread of the current turn. Other threads call only {@link #wake} and
+ * <p>The connection runs in <em>activations</em>, which are tasks in the rounds of its {@link RoundEventLoop} and never
+ * overlap. "The connection's thread" is the thread of the current activation. Other threads call only {@link #wake} and
  * {@link #later}.
  */
 public final class Connection {
@@ -63,7 +63,7 @@ public final class Connection {
     private static final int MAX_ARGUMENTS = 1 << 20;
 
     /** Why no more commands begin for now. */
-    private enum Intake {
+    private enum PauseReason {
         /** All commands that have arrived have begun, or the connection is closing. */
         NEEDS_INPUT,
         /** The window is full, an exclusive command is running, or {@link #COMMANDS_AT_ONCE} commands have begun. */
@@ -83,14 +83,14 @@ public final class Connection {
     private final RoundEventLoop loop;
     private final ClientSocket socket;
 
-    /** The tasks that {@link #later} has queued for the next turn. */
+    /** The tasks that {@link #later} has queued for the next activation. */
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     /**
-     * The number of {@link #wake} calls that no turn has handled yet. The call that raises it from 0 schedules a turn.
+     * The number of {@link #wake} calls that no activation has handled yet. The call that raises it from 0 schedules an activation.
      */
     private final AtomicInteger wakeUps = new AtomicInteger();
 
-    private final Runnable turn = this::takeTurn;
+    private final Runnable activation = this::activate;
     private volatile boolean isStopped;
 
     private final Timer pollTimer = new Timer(PAUSE);
@@ -102,7 +102,7 @@ public final class Connection {
     private @Nullable ReplyWriter writer;
     private long lastWriteNanos;
 
-    /** When a turn first saw the end of the input; empty until then. */
+    /** When an activation first saw the end of the input; empty until then. */
     private OptionalLong inputEndedNanos = OptionalLong.empty();
 
     /** A command that was read but must wait; null if there is none. */
@@ -146,7 +146,7 @@ public final class Connection {
         connection.wake();
     }
 
-    /** Runs a task in a later turn, which then resumes the commands that the task has unblocked. */
+    /** Runs a task in a later activation, which then resumes the commands that the task has unblocked. */
     private void later(Runnable task) {
         if (!isStopped) {
             tasks.add(task);
@@ -156,11 +156,11 @@ public final class Connection {
 
     private void wake() {
         if (wakeUps.getAndIncrement() == 0) {
-            loop.executeInRound(turn);
+            loop.executeInRound(activation);
         }
     }
 
-    private void takeTurn() {
+    private void activate() {
         int handled = wakeUps.get();
         try {
             Runnable task;
@@ -175,13 +175,14 @@ public final class Connection {
             reset();
         }
         if (!isStopped && wakeUps.addAndGet(-handled) > 0) {
-            // Schedule the next turn after the loop's next I/O poll, so that a busy connection does not delay the I/O
+            // Schedule the next activation after the loop's next I/O poll, so that a busy connection does not delay the
+            // I/O
             // of other connections.
-            loop.execute(() -> loop.executeInRound(turn));
+            loop.execute(() -> loop.executeInRound(activation));
         }
     }
 
-    /** Causes a turn after a delay. */
+    /** Causes an activation after a delay. */
     private final class Timer {
         private final Duration delay;
         private boolean isRunning;
@@ -193,7 +194,7 @@ public final class Connection {
         void startUnlessRunning() {
             if (!isRunning) {
                 isRunning = true;
-                services.steps().tasks().after(delay, () -> later(() -> isRunning = false));
+                services.fragments().tasks().after(delay, () -> later(() -> isRunning = false));
             }
         }
     }
@@ -202,7 +203,7 @@ public final class Connection {
         client.collected = account.reserve();
         client.open(account, this::wake);
         account.evicted().thenAccept(error -> later(() -> evicted(error)));
-        authenticationTimer = services.steps()
+        authenticationTimer = services.fragments()
                 .tasks()
                 .after(services.node().authenticationTimeout(), () -> later(this::closeUnlessAuthenticated));
     }
@@ -264,7 +265,7 @@ public final class Connection {
         return requireNonNull(writer, "the connection has stopped");
     }
 
-    /** Reads commands, starts their steps and writes replies until no more progress is possible. */
+    /** Reads commands, starts their fragments and writes replies until no more progress is possible. */
     private void proceed() {
         if (socket.isClosed() || client.outbox.isDisconnected()) {
             close();
@@ -280,17 +281,17 @@ public final class Connection {
             // This precedes the replies, because an element cannot be put back once its reply is written.
             client.isClosing |= endBlockingCommand();
         }
-        Intake intake;
-        boolean mayResumeSteps;
+        PauseReason intake;
+        boolean mayResumeFragments;
         do {
             intake = readCommands();
-            pipeline.beginSteps();
+            pipeline.beginFragments();
             int unwritten = pipeline.size();
             if (!writeReplies()) {
                 reset();
                 return;
             }
-            mayResumeSteps = pipeline.hasPausedSteps() && pipeline.size() < unwritten;
+            mayResumeFragments = pipeline.hasPausedFragments() && pipeline.size() < unwritten;
             if (!charge()) {
                 // Reset now to free the pending replies. If there are none, evicted() sends an error instead.
                 if (!pipeline.isEmpty()) {
@@ -298,12 +299,12 @@ public final class Connection {
                 }
                 return;
             }
-        } while (mayResumeSteps || mayResume(intake));
+        } while (mayResumeFragments || mayResume(intake));
         if (hasInputEnded && !client.isClosing && client.waiter != null) {
             // No event tells that the command has blocked. Its first attempt ends by the request deadline.
             pollTimer.startUnlessRunning();
         }
-        boolean needsInput = intake == Intake.NEEDS_INPUT;
+        boolean needsInput = intake == PauseReason.NEEDS_INPUT;
         // Only reading reveals that a blocked client has disconnected.
         socket.setWantsInput(!client.isClosing && (needsInput || client.waiter != null || mustReadAhead()));
         boolean isOver = client.isClosing || hasInputEnded && needsInput;
@@ -348,7 +349,7 @@ public final class Connection {
                 || waiter != null && waiter.isClientGone(endedNanos) && Waiter.unblock(client, Reply.NONE);
     }
 
-    private boolean mayResume(Intake intake) {
+    private boolean mayResume(PauseReason intake) {
         return switch (intake) {
             case THROTTLED -> pipeline.takesCommands(writer().size());
             case DRAINING -> pipeline.isEmpty();
@@ -377,25 +378,25 @@ public final class Connection {
     }
 
     /** Begins the commands that have arrived, and returns the reason why no more can begin. */
-    private Intake readCommands() {
+    private PauseReason readCommands() {
         try {
             for (int begun = 0; !client.isClosing && !account.isClosed(); begun++) {
                 if (!pipeline.takesCommands(writer().size()) || begun == COMMANDS_AT_ONCE) {
-                    return Intake.THROTTLED;
+                    return PauseReason.THROTTLED;
                 }
                 if (next == null && !readNext()) {
-                    return Intake.NEEDS_INPUT;
+                    return PauseReason.NEEDS_INPUT;
                 }
                 var request = requireNonNull(next);
                 if (request.isPreparing()) {
-                    return Intake.SUSPENDED;
+                    return PauseReason.SUSPENDED;
                 }
                 if (pipeline.mustDrainBefore(request)) {
-                    return Intake.DRAINING;
+                    return PauseReason.DRAINING;
                 }
                 if (!pipeline.tryAdmit(request)) {
                     pollTimer.startUnlessRunning();
-                    return Intake.SUSPENDED;
+                    return PauseReason.SUSPENDED;
                 }
                 next = null;
                 pipeline.begin(request);
@@ -404,7 +405,7 @@ public final class Connection {
             pipeline.addReply(Reply.error("ERR " + garbage.getMessage()));
             client.isClosing = true;
         }
-        return Intake.NEEDS_INPUT;
+        return PauseReason.NEEDS_INPUT;
     }
 
     /** Sets {@link #next}, or returns false if there is no complete command. */

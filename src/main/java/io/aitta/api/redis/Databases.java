@@ -120,10 +120,10 @@ public final class Databases {
     public static Plan flushAll(Request request) {
         var tables = all(request, Role.READ_WRITE);
         tables.forEach(TableRoutes::requireInService);
-        var steps = tables.stream()
+        var fragments = tables.stream()
                 .flatMap(table -> new CommandPlanner(request.in(table), DataCommands.named("flushall"), request.from(1))
-                        .steps().stream())
+                        .fragments().stream())
                 .toList();
-        return new Plan.Keyed(steps, replies -> Reply.OK);
+        return new Plan.Keyed(fragments, replies -> Reply.OK);
     }
 }

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Queues one connection's steps for one partition, in command order. Steps are sent one group at a time, and a group
- * contains only reads or only writes, so a pipelining client reads its own writes. A command's follow-up steps run
- * before the steps of later commands.
+ * Queues one connection's fragments for one partition, in command order. Fragments are sent one group at a time, and a group
+ * contains only reads or only writes, so a pipelining client reads its own writes. A command's follow-up fragments run
+ * before the fragments of later commands.
  *
- * <p>The queue of a table's coordinator may have the steps of any partitions, and keeps their order too. Its groups
+ * <p>The queue of a table's coordinator may have the fragments of any partitions, and keeps their order too. Its groups
  * usually end where the partition changes. But a long run of writes to changing partitions forms one group, which the
- * lanes send to the coordinator. A run of strong reads forms one group too, which {@link Steps} reads by watermark.
+ * lanes send to the coordinator. A run of strong reads forms one group too, which {@link FragmentSender} reads by watermark.
  *
  * <p>Confined to the connection's thread.
  */
@@ -27,10 +27,10 @@ final class PartitionQueue {
     /** For a run of reads of several partitions, each of which limits the bytes of its response. */
     private static final int MAX_READS_OF_RUN = 256;
 
-    /** Follow-up steps of commands whose first steps have completed. */
-    private final ArrayDeque<Step> continued = new ArrayDeque<>(0);
-    /** First steps of commands, which come after {@link #continued}. */
-    private final ArrayDeque<Step> waiting = new ArrayDeque<>(1);
+    /** Follow-up fragments of commands whose first fragments have completed. */
+    private final ArrayDeque<Fragment> continued = new ArrayDeque<>(0);
+    /** First fragments of commands, which come after {@link #continued}. */
+    private final ArrayDeque<Fragment> waiting = new ArrayDeque<>(1);
 
     private final boolean spansPartitions;
 
@@ -40,17 +40,17 @@ final class PartitionQueue {
         spansPartitions = partition.isCoordinator();
     }
 
-    /** @param isContinued whether this is a follow-up step */
-    void add(Step step, boolean isContinued) {
-        (isContinued ? continued : waiting).add(step);
+    /** @param isContinued whether this is a follow-up fragment */
+    void add(Fragment fragment, boolean isContinued) {
+        (isContinued ? continued : waiting).add(fragment);
     }
 
-    /** Returns the next group of steps; empty if there is none, or while another group is in progress. */
-    List<Step> next() {
+    /** Returns the next group of fragments; empty if there is none, or while another group is in progress. */
+    List<Fragment> next() {
         if (isBusy) {
             return List.of();
         }
-        var group = new ArrayList<Step>();
+        var group = new ArrayList<Fragment>();
         move(continued, group);
         if (continued.isEmpty()) {
             move(waiting, group);
@@ -70,7 +70,7 @@ final class PartitionQueue {
         return group;
     }
 
-    private void extendRunOfReads(List<Step> group) {
+    private void extendRunOfReads(List<Fragment> group) {
         while (group.size() < MAX_READS_OF_RUN) {
             var from = continued.isEmpty() ? waiting : continued;
             if (from.isEmpty() || !from.peek().joinsOtherPartitions) {
@@ -81,22 +81,23 @@ final class PartitionQueue {
     }
 
     /** Lets the estimate of a split repeat {@link #isLongRunOfWrites} for other partitions. */
-    private void describeRun(List<Step> group) {
+    private void describeRun(List<Fragment> group) {
         var first = group.get(0);
         if (group.size() + waiting.size() > WriteRun.MAX_GROUPS && !first.isRead() && !first.table.isRedisCluster()) {
-            WriteRun.of(runFrom(group).map(step -> step.slots).iterator())
-                    .ifPresent(run -> group.forEach(step -> step.run.context().setRun(run)));
+            WriteRun.of(runFrom(group).map(fragment -> fragment.slots).iterator())
+                    .ifPresent(run ->
+                            group.forEach(fragment -> fragment.run.context().setRun(run)));
         }
     }
 
     /** The writes of a group, and those that wait directly behind it. */
-    private Stream<Step> runFrom(List<Step> group) {
+    private Stream<Fragment> runFrom(List<Fragment> group) {
         return Stream.concat(group.stream(), waiting.stream())
                 .limit(MAX_WRITES)
-                .takeWhile(step -> mayJoinRun(group.get(0), step));
+                .takeWhile(fragment -> mayJoinRun(group.get(0), fragment));
     }
 
-    private static void move(ArrayDeque<Step> from, List<Step> group) {
+    private static void move(ArrayDeque<Fragment> from, List<Fragment> group) {
         while (!from.isEmpty()
                 && hasCapacity(group, from.peek())
                 && (group.isEmpty() || areAlike(group.get(0), from.peek()))) {
@@ -104,36 +105,36 @@ final class PartitionQueue {
         }
     }
 
-    private static boolean areAlike(Step first, Step next) {
+    private static boolean areAlike(Fragment first, Fragment next) {
         return areOfOneKind(first, next) && first.partition.equals(next.partition);
     }
 
     /** A read-only script shares no group with writes, because its repetition would see the writes behind it. */
-    private static boolean areOfOneKind(Step first, Step next) {
+    private static boolean areOfOneKind(Fragment first, Fragment next) {
         return first.isRead() == next.isRead() && first.isRepeatable == next.isRepeatable;
     }
 
-    private static boolean mayJoinRun(Step first, Step step) {
-        return areOfOneKind(first, step) && !step.isRead() && !step.needsItsPartition();
+    private static boolean mayJoinRun(Fragment first, Fragment fragment) {
+        return areOfOneKind(first, fragment) && !fragment.isRead() && !fragment.needsItsPartition();
     }
 
     /** Whether a group and the writes that follow it change the partition so often that the coordinator is faster. */
-    private boolean isLongRunOfWrites(List<Step> group) {
+    private boolean isLongRunOfWrites(List<Fragment> group) {
         return spansPartitions
                 && !waiting.isEmpty()
                 && WriteRun.needsCoordinator(
-                        runFrom(group).map(step -> step.partition).iterator());
+                        runFrom(group).map(fragment -> fragment.partition).iterator());
     }
 
-    private static boolean hasCapacity(List<Step> group, Step next) {
+    private static boolean hasCapacity(List<Fragment> group, Fragment next) {
         return group.size() < (next.isRead() ? MAX_READS : MAX_WRITES);
     }
 
-    /** Ends the group in progress. Its steps that are still pending go back to the front of the queue. */
-    void groupIsDone(List<Step> group) {
-        for (Step step : Lists.reverse(group)) {
-            if (step.isPending()) {
-                continued.addFirst(step);
+    /** Ends the group in progress. Its fragments that are still pending go back to the front of the queue. */
+    void groupIsDone(List<Fragment> group) {
+        for (Fragment fragment : Lists.reverse(group)) {
+            if (fragment.isPending()) {
+                continued.addFirst(fragment);
             }
         }
         isBusy = false;

@@ -17,7 +17,7 @@ final class PendingCommand {
     int protocol;
     /** The approximate heap size of the command and its outcomes. */
     long heldBytes;
-    /** The steps that are in progress; null if the command has none, or they are done. */
+    /** The fragments that are in progress; null if the command has none, or they are done. */
     Plan.@Nullable Keyed plan;
 
     /** Whether the command counts among the node's requests in flight. */
@@ -39,14 +39,14 @@ final class PendingCommand {
     @Nullable
     Waiter unsentPop;
 
-    /** Charged for outcomes that arrive before the rest of their group of steps: see {@link Step#holdOutcome}. */
+    /** Charged for outcomes that arrive before the rest of their group of fragments: see {@link Fragment#holdOutcome}. */
     Reservation earlyOutcomes = Reservation.NONE;
 
     /** The callbacks to run when the reply is written, taken from {@link Request#afterReply}. */
     List<Runnable> afterReply = List.of();
 
-    int stepsLeft;
-    /** The serialized size of the outcomes that the steps of {@link #plan} have returned so far. */
+    int fragmentsLeft;
+    /** The serialized size of the outcomes that the fragments of {@link #plan} have returned so far. */
     long outcomeBytes;
     /** The reply, or the part of a large reply that is not written yet; null until the command is done. */
     @Nullable

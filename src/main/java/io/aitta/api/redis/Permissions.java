@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.redis.Command.Right;
+import io.aitta.api.redis.Command.Permission;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
@@ -72,8 +72,8 @@ public final class Permissions {
     /** @throws RedisException if the client has not authenticated, or lacks the permission for the command */
     void admit(Request request) {
         var client = request.client;
-        Right right = request.command.right();
-        if (right == Right.OPEN) {
+        Permission right = request.command.right();
+        if (right == Permission.OPEN) {
             return;
         }
         require(request, caller -> {
@@ -149,7 +149,7 @@ public final class Permissions {
         int bytes = 0;
         for (var request : requests) {
             var right = request.command.right();
-            if ((right == Right.READ || right == Right.WRITE) && !table.equals(request.countedFor)) {
+            if ((right == Permission.READ || right == Permission.WRITE) && !table.equals(request.countedFor)) {
                 keys += Math.max(1, request.command.keysOf(request).size());
                 bytes += request.byteCount;
             }

@@ -30,7 +30,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands of one connection, from when they begin until their replies are written. {@link StepQueues} decides which
+ * The commands of one connection, from when they begin until their replies are written. {@link FragmentQueues} decides which
  * commands run concurrently, and the replies come out in
  * the order of the commands. Confined to the connection's thread.
  */
@@ -48,7 +48,7 @@ final class Pipeline {
     private final Runnable onHeldMore;
     private final PipelineWindow window;
 
-    private final StepQueues queues = new StepQueues();
+    private final FragmentQueues queues = new FragmentQueues();
     /** Commands whose replies have not been written yet, in order. */
     private final ArrayDeque<PendingCommand> runs = new ArrayDeque<>();
 
@@ -62,8 +62,8 @@ final class Pipeline {
     /**
      * @param memory is charged for each command before it is planned. The connection later resizes it to account for
      *     {@link #heldBytes}
-     * @param later runs a task in a later turn of the connection
-     * @param onHeldMore called when outcomes have increased {@link #heldBytes}, before more steps start
+     * @param later runs a task in a later activation of the connection
+     * @param onHeldMore called when outcomes have increased {@link #heldBytes}, before more fragments start
      */
     Pipeline(
             CommandDispatcher dispatch,
@@ -106,15 +106,15 @@ final class Pipeline {
         return !isExclusive && window.isOpen(runs.size(), heldBytes + unsentBytes);
     }
 
-    /** Whether {@link #beginSteps()} has paused steps until more replies are written. */
-    boolean hasPausedSteps() {
+    /** Whether {@link #beginFragments()} has paused fragments until more replies are written. */
+    boolean hasPausedFragments() {
         return queues.hasReady();
     }
 
     /** Whether a request must wait until the replies to all earlier commands are written. */
     boolean mustDrainBefore(Request request) {
         // Exclusive commands can have large replies that the window cannot estimate, so each reply is written before
-        // the next is built. New routes also wait for the queued steps: see Client.routes.
+        // the next is built. New routes also wait for the queued fragments: see Client.routes.
         return (dispatch.isExclusive(request) || dispatch.awaitsEarlierCommands(request)) && !runs.isEmpty()
                 || services.routing().now() != client.routes && !queues.isEmpty();
     }
@@ -151,7 +151,7 @@ final class Pipeline {
     }
 
     /**
-     * Called when the connection closes. Steps that were already sent continue, but their replies are dropped. Elements
+     * Called when the connection closes. Fragments that were already sent continue, but their replies are dropped. Elements
      * that blocking pops have taken are put back.
      */
     void close() {
@@ -219,7 +219,7 @@ final class Pipeline {
             await(run, undecided.work());
         } else if (plan instanceof Waiter waiter) {
             releasePermit(run);
-            if (waiter.request.command.right() == Command.Right.WRITE) {
+            if (waiter.request.command.right() == Command.Permission.WRITE) {
                 client.beginWrite();
             }
             await(run, () -> waiter.block(run));
@@ -232,20 +232,20 @@ final class Pipeline {
         boolean isContinued = run.plan != null;
         run.plan = plan;
         run.outcomeBytes = 0;
-        run.stepsLeft = plan.steps().size();
-        if (run.stepsLeft == 0) {
+        run.fragmentsLeft = plan.fragments().size();
+        if (run.fragmentsLeft == 0) {
             finish(run);
         }
-        for (Step step : plan.steps()) {
-            step.run = run;
-            step.joinsOtherPartitions = step.isRead()
+        for (Fragment fragment : plan.fragments()) {
+            fragment.run = run;
+            fragment.joinsOtherPartitions = fragment.isRead()
                     && client.levelOfKeyReads() == ReadLevel.STRONG
-                    && Feature.WATERMARK_READS.isEnabledAt(step.table.clusterVersion());
-            if (step.mayWrite()) {
+                    && Feature.WATERMARK_READS.isEnabledAt(fragment.table.clusterVersion());
+            if (fragment.mayWrite()) {
                 client.beginWrite();
             }
-            window.readsStarted(step.mayWrite() ? 0 : 1);
-            queues.add(step, isContinued);
+            window.readsStarted(fragment.mayWrite() ? 0 : 1);
+            queues.add(fragment, isContinued);
         }
     }
 
@@ -266,15 +266,15 @@ final class Pipeline {
         }
     }
 
-    /** Starts the steps that can start, unless the replies that wait for the client are too large. */
-    void beginSteps() {
+    /** Starts the fragments that can start, unless the replies that wait for the client are too large. */
+    void beginFragments() {
         var paused = new ArrayList<PartitionId>();
         while (queues.hasReady()) {
             for (PartitionId partition : queues.takeReady()) {
                 if (window.isOverrun(heldBytes) && !blocksNextReply(partition)) {
                     paused.add(partition);
                 } else {
-                    beginSteps(partition);
+                    beginFragments(partition);
                 }
             }
         }
@@ -290,24 +290,25 @@ final class Pipeline {
         PendingCommand first = runs.peek();
         return first != null
                 && first.plan != null
-                && first.plan.steps().stream()
-                        .anyMatch(step -> StepQueues.queueOf(step).equals(partition));
+                && first.plan.fragments().stream()
+                        .anyMatch(fragment -> FragmentQueues.queueOf(fragment).equals(partition));
     }
 
-    private void beginSteps(PartitionId partition) {
-        List<Step> group = queues.next(partition);
+    private void beginFragments(PartitionId partition) {
+        List<Fragment> group = queues.next(partition);
         if (group.isEmpty() || account.isClosed()) {
             return;
         }
         var wanted = new ArrayList<>(group);
-        wanted.removeIf(step -> !mayRun(step));
+        wanted.removeIf(fragment -> !mayRun(fragment));
         var running = wanted.isEmpty()
                 ? CompletableFuture.<Void>completedFuture(null)
-                : services.steps().runFirst(wanted, client.levelOfKeyReads(), services.deadline());
+                : services.fragments().runFirst(wanted, client.levelOfKeyReads(), services.deadline());
         if (!running.isDone()) {
             running.thenRun(() -> later.execute(() -> onGroupDone(partition, group)));
         } else if (group.get(group.size() - 1).isPending()) {
-            // Only the first reads of the group were served, because they were slow or large. Continue in a later turn,
+            // Only the first reads of the group were served, because they were slow or large. Continue in a later
+            // activation,
             // so that other connections run first.
             later.execute(() -> onGroupDone(partition, group));
         } else {
@@ -315,39 +316,39 @@ final class Pipeline {
         }
     }
 
-    /** Returns false if the step is a read for a command whose reply is already too large. */
-    private boolean mayRun(Step step) {
+    /** Returns false if the fragment is a read for a command whose reply is already too large. */
+    private boolean mayRun(Fragment fragment) {
         int limit = services.limits().requestBytes();
-        if (step.isRead() && step.run.outcomeBytes > limit) {
-            step.error = ApiException.of(
+        if (fragment.isRead() && fragment.run.outcomeBytes > limit) {
+            fragment.error = ApiException.of(
                     ErrorReason.RESPONSE_TOO_LARGE,
                     RedisException.replyTooLarge(limit).withoutCode());
         }
-        return step.error == null;
+        return fragment.error == null;
     }
 
-    private void onGroupDone(PartitionId partition, List<Step> group) {
-        queues.groupIsDone(partition, group, () -> onStepsDone(group));
+    private void onGroupDone(PartitionId partition, List<Fragment> group) {
+        queues.groupIsDone(partition, group, () -> onFragmentsDone(group));
         onHeldMore.run();
     }
 
-    private void onStepsDone(List<Step> group) {
-        for (Step step : group) {
-            if (step.isPending()) {
+    private void onFragmentsDone(List<Fragment> group) {
+        for (Fragment fragment : group) {
+            if (fragment.isPending()) {
                 continue;
             }
-            int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
+            int bytes = fragment.outcome == null ? 0 : fragment.outcome.getSerializedSize();
 
-            long heapBytes = step.outcomeHeapBytes();
-            services.statistics().addLookups(step.outcome);
-            if (step.outcome != null) {
-                step.run.context().setOutcome(step.outcome);
+            long heapBytes = fragment.outcomeHeapBytes();
+            services.statistics().addLookups(fragment.outcome);
+            if (fragment.outcome != null) {
+                fragment.run.context().setOutcome(fragment.outcome);
             }
-            step.run.outcomeBytes += bytes;
-            hold(step.run, heapBytes);
-            window.readsCompleted(step.mayWrite() ? 0 : 1, heapBytes);
-            if (--step.run.stepsLeft == 0) {
-                finish(step.run);
+            fragment.run.outcomeBytes += bytes;
+            hold(fragment.run, heapBytes);
+            window.readsCompleted(fragment.mayWrite() ? 0 : 1, heapBytes);
+            if (--fragment.run.fragmentsLeft == 0) {
+                finish(fragment.run);
             }
         }
     }
@@ -360,10 +361,11 @@ final class Pipeline {
     private void finish(PendingCommand run) {
         try {
             var plan = requireNonNull(run.plan);
-            // Call this before next(), which throws if a step has failed: a script may have published messages before
+            // Call this before next(), which throws if a fragment has failed: a script may have published messages
+            // before
             // it failed.
             var published = plan.delivered(services.node().pubSub().committed());
-            var invalidated = TrackingCommands.invalidated(services, client, plan.steps());
+            var invalidated = TrackingCommands.invalidated(services, client, plan.fragments());
             var following = plan.next();
             if (published == null && invalidated == null) {
                 begin(run, following);

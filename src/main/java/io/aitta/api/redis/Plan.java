@@ -13,34 +13,34 @@ import org.jspecify.annotations.Nullable;
 /** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
 public sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Plan.Later, Waiter {
     /**
-     * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
+     * Reads and writes of keys. Fragments in different partitions run concurrently, those in one partition in order.
      *
-     * @param then builds the reply, or a plan for further work, from the replies of the steps. It is not called if a
-     *     step has failed
+     * @param then builds the reply, or a plan for further work, from the replies of the fragments. It is not called if a
+     *     fragment has failed
      */
-    record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
-        /** Completes when the messages that the steps have published are delivered; null if there are none. */
+    record Keyed(List<Fragment> fragments, Function<List<RedisReply>, Plan> then) implements Plan {
+        /** Completes when the messages that the fragments have published are delivered; null if there are none. */
         @Nullable
         CompletionStage<?> delivered(Publisher publisher) {
-            for (Step step : steps) {
-                // Only a script or transaction publishes, and that is one step.
-                if (step.outcome != null && step.outcome.getPublishedIn() != 0) {
-                    return publisher.delivered(step.written.get(0).partition(), step.outcome.getPublishedIn());
+            for (Fragment fragment : fragments) {
+                // Only a script or transaction publishes, and that is one fragment.
+                if (fragment.outcome != null && fragment.outcome.getPublishedIn() != 0) {
+                    return publisher.delivered(fragment.written.get(0).partition(), fragment.outcome.getPublishedIn());
                 }
             }
             return null;
         }
 
-        /** The plan that follows when all steps are done. Throws the first error of a step. */
+        /** The plan that follows when all fragments are done. Throws the first error of a fragment. */
         public Plan next() {
-            var replies = new ArrayList<RedisReply>(steps.size());
-            for (Step step : steps) {
+            var replies = new ArrayList<RedisReply>(fragments.size());
+            for (Fragment fragment : fragments) {
 
-                var error = step.errorAmong(steps);
+                var error = fragment.errorAmong(fragments);
                 if (error != null) {
                     throw Errors.of(error);
                 }
-                replies.add(step.reply());
+                replies.add(fragment.reply());
             }
             return then.apply(replies);
         }

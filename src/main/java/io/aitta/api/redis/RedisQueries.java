@@ -110,12 +110,12 @@ public final class RedisQueries {
                             ofPeers.forEach(response -> all.add(accept(response, memory)));
                             return all;
                         },
-                        request.services.steps().tasks());
+                        request.services.fragments().tasks());
     }
 
     private static RedisReply accept(RedisReply response, Reservation memory) {
         memory.require(response.getSerializedSize() + Replies.elementBytes(response));
-        return Step.requireNoError(response);
+        return Fragment.requireNoError(response);
     }
 
     /** The response to a broadcast query; empty if the query is this node's own. */

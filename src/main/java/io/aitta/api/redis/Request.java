@@ -105,7 +105,7 @@ public final class Request extends Arguments {
     }
 
     /**
-     * The table that was selected when the command was planned. Later steps of the command use the same table: the
+     * The table that was selected when the command was planned. Later fragments of the command use the same table: the
      * client may have selected another since then, but the permission was checked only for this one.
      */
     public TableRoutes table() {

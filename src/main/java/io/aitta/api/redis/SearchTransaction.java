@@ -55,8 +55,8 @@ final class SearchTransaction {
             throw ApiException.of(rejection);
         }
         var replies = new ArrayList<Reply>();
-        for (var part :
-                Step.requireNoError(((SearchReply.Answered) response).reply()).getElementsList()) {
+        for (var part : Fragment.requireNoError(((SearchReply.Answered) response).reply())
+                .getElementsList()) {
             var request = commands.get(replies.size());
             var reply = part.getKind() == RedisReply.Kind.ERROR
                     ? Reply.error(part.getText().toStringUtf8())

@@ -75,7 +75,7 @@ public final class Statistics {
         }
     }
 
-    /** @param outcome null if the step has failed */
+    /** @param outcome null if the fragment has failed */
     void addLookups(@Nullable Outcome outcome) {
         if (outcome != null) {
             add(Total.KEYSPACE_HITS, outcome.getHits());

@@ -52,7 +52,7 @@ public final class TimeCommand {
     }
 
     /**
-     * Plans TIME as a step in a table. The step is a write, because only a committed log entry keeps the next primary
+     * Plans TIME as a fragment in a table. The fragment is a write, because only a committed log entry keeps the next primary
      * from returning the same time again.
      */
     public static Plan.Keyed in(TableRoutes table, Request request) {
@@ -61,6 +61,6 @@ public final class TimeCommand {
                 .setTable(table.redisSettings(request.services.limits()))
                 .build();
         return new Plan.Keyed(
-                List.of(new Step(table, SlotRange.of(0), time, null)), replies -> Reply.value(replies.get(0)));
+                List.of(new Fragment(table, SlotRange.of(0), time, null)), replies -> Reply.value(replies.get(0)));
     }
 }

@@ -48,7 +48,7 @@ final class TrackingCommands {
         }
         return switch (request.word(2)) {
             case "ON" ->
-                turnOn(request, mode(request.client.tracker(), modes, !prefixes.isEmpty()), receiver, prefixes);
+                enable(request, mode(request.client.tracker(), modes, !prefixes.isEmpty()), receiver, prefixes);
             case "OFF" -> {
                 request.services.tracking().stop(request.client);
                 yield Reply.OK;
@@ -95,7 +95,7 @@ final class TrackingCommands {
     }
 
     /** @param receiver the client that REDIRECT names; null without REDIRECT */
-    private static Plan turnOn(Request request, Mode mode, @Nullable Client receiver, List<ByteString> prefixes) {
+    private static Plan enable(Request request, Mode mode, @Nullable Client receiver, List<ByteString> prefixes) {
         var client = request.client;
         var tracker = client.tracker() == null ? new Tracker(client, mode) : client.tracker();
         boolean isForAllKeys = mode == Mode.BCAST && prefixes.isEmpty();
@@ -177,7 +177,7 @@ final class TrackingCommands {
      */
     static void beforeRead(Request command, Request repliedBy) {
         var tracker = command.client.tracker();
-        if (tracker == null || command.command.right() != Command.Right.READ || !tracker.tracksNextRead()) {
+        if (tracker == null || command.command.right() != Command.Permission.READ || !tracker.tracksNextRead()) {
             return;
         }
         var keys = command.command.keysOf(command).stream().map(command::bytes).toList();
@@ -191,15 +191,15 @@ final class TrackingCommands {
     }
 
     /** See {@link Tracking#invalidated}. Null if the writer has no cache, or there is nothing to wait for. */
-    static @Nullable CompletableFuture<?> invalidated(Services services, Client writer, List<Step> steps) {
+    static @Nullable CompletableFuture<?> invalidated(Services services, Client writer, List<Fragment> fragments) {
         if (writer.tracker() == null) {
             return null;
         }
         var tracking = services.tracking();
-        var inPartitions = tracking.invalidated(
-                steps.stream().flatMap(step -> step.written.stream()).filter(entry -> !entry.partition()
-                        .isCoordinator()));
-        var afterLocks = steps.stream().flatMap(Step::lockedForWriting).map(tracking::invalidatedAfterLock);
+        var inPartitions = tracking.invalidated(fragments.stream()
+                .flatMap(fragment -> fragment.written.stream())
+                .filter(entry -> !entry.partition().isCoordinator()));
+        var afterLocks = fragments.stream().flatMap(Fragment::lockedForWriting).map(tracking::invalidatedAfterLock);
         var waits = Stream.concat(Stream.ofNullable(inPartitions), afterLocks).toArray(CompletableFuture[]::new);
         return waits.length == 0 ? null : CompletableFuture.allOf(waits);
     }

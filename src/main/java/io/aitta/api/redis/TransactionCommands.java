@@ -75,7 +75,7 @@ public final class TransactionCommands {
         if (request.client.isInTransaction()) {
             throw new RedisException("ERR WATCH inside MULTI is not allowed");
         }
-        List<Step> reads;
+        List<Fragment> reads;
         try {
             reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1)).byKey();
         } catch (RuntimeException rejected) {
@@ -83,11 +83,11 @@ public final class TransactionCommands {
             throw rejected;
         }
         return new Plan.Async(() -> request.services
-                .steps()
+                .fragments()
                 .readAll(reads, ReadLevel.STRONG, request.services.deadline())
                 .thenApply(done -> {
                     try {
-                        reads.forEach(step -> remember(request.client, step));
+                        reads.forEach(fragment -> remember(request.client, fragment));
                     } catch (RuntimeException failure) {
                         watchFailed(request.client, failure);
                         throw failure;
@@ -96,7 +96,7 @@ public final class TransactionCommands {
                 }));
     }
 
-    private static void remember(Client client, Step read) {
+    private static void remember(Client client, Fragment read) {
         var key = read.request.getCommands(0).getArguments(1);
         var reply = read.reply();
         var state = WatchedKey.newBuilder()
@@ -174,7 +174,7 @@ public final class TransactionCommands {
      * SCRIPT LOAD stores its script when it is queued.
      */
     private static final class Transaction {
-        /** The reply or the steps of each queued command. */
+        /** The reply or the fragments of each queued command. */
         private final List<Plan> parts = new ArrayList<>();
 
         private final RedisRequest.Builder operation = DataCommands.withSeed(
@@ -183,7 +183,7 @@ public final class TransactionCommands {
         private final List<ByteString> keys = new ArrayList<>();
         private final Map<String, List<Request>> commandsByTable = new HashMap<>();
         /**
-         * The plan of each PUBLISH as a step of the transaction, by its index in {@link #parts}. It replaces the
+         * The plan of each PUBLISH as a fragment of the transaction, by its index in {@link #parts}. It replaces the
          * ordinary broadcast if the transaction has keys in the same table.
          */
         private final Map<Integer, Plan.Keyed> messages = new HashMap<>();
@@ -211,19 +211,19 @@ public final class TransactionCommands {
             // transaction without keys has no log entry, and broadcasts them directly.
             messages.forEach((position, message) -> {
                 if (table != null
-                        && table.id(0).equals(message.steps().get(0).table.id(0))) {
+                        && table.id(0).equals(message.fragments().get(0).table.id(0))) {
                     parts.set(position, message);
                 }
             });
             readTimeInPartition();
             for (Plan part : parts) {
-                for (Step step : part instanceof Plan.Keyed keyed ? keyed.steps() : List.<Step>of()) {
-                    operation.setTable(step.request.getTable()).addAllCommands(step.request.getCommandsList());
+                for (Fragment fragment : part instanceof Plan.Keyed keyed ? keyed.fragments() : List.<Fragment>of()) {
+                    operation.setTable(fragment.request.getTable()).addAllCommands(fragment.request.getCommandsList());
                 }
             }
         }
 
-        /** Turns each queued TIME into a step, so that it reads the clock of the transaction's partition. */
+        /** Turns each queued TIME into a fragment, so that it reads the clock of the transaction's partition. */
         private void readTimeInPartition() {
             for (int i = 0; i < commands.size(); i++) {
                 var command = commands.get(i);
@@ -270,21 +270,21 @@ public final class TransactionCommands {
                 return plan;
             }
             if (!(plan instanceof Plan.Keyed keyed)
-                    || command.command.keys() == Keys.TABLE && keyed.steps().size() > 1) {
+                    || command.command.keys() == Keys.TABLE && keyed.fragments().size() > 1) {
                 throw RedisException.limit("'" + command.command.name() + "' is not possible within a transaction");
             }
-            if (changesTracking && command.command.right() == Command.Right.READ) {
+            if (changesTracking && command.command.right() == Command.Permission.READ) {
                 throw RedisException.limit("'client|tracking' cannot apply to a later read of its own transaction;"
                         + " send it before MULTI");
             }
             command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
-            keyed.steps().forEach(step -> useTable(step.table));
+            keyed.fragments().forEach(fragment -> useTable(fragment.table));
             TrackingCommands.beforeRead(command, exec);
             return keyed;
         }
 
         /**
-         * PUBLISH becomes a step, SCRIPT has done its work before it was queued, and CLIENT CACHING applies only to the
+         * PUBLISH becomes a fragment, SCRIPT has done its work before it was queued, and CLIENT CACHING applies only to the
          * reads of this transaction.
          */
         private static boolean runsAfterCommit(Request command) {
@@ -311,8 +311,8 @@ public final class TransactionCommands {
         Plan plan() {
             var request = Scripts.deduplicate(operation).build();
             exec.requireRequestFits(request);
-            var steps = table == null ? List.<Step>of() : List.of(step(table, request));
-            return new Plan.Keyed(steps, replies -> {
+            var fragments = table == null ? List.<Fragment>of() : List.of(fragment(table, request));
+            return new Plan.Keyed(fragments, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {
                     return Reply.NIL_ARRAY;
@@ -322,24 +322,25 @@ public final class TransactionCommands {
         }
 
         /** A transaction of one partition is a write even if it only reads, because WATCH and TIME need the evaluator. */
-        private Step step(TableRoutes routes, RedisRequest request) {
+        private Fragment fragment(TableRoutes routes, RedisRequest request) {
             var slots = KeySlots.of(keys, request.getCommandsList());
             boolean isRead = routes.idOf(slots).isCoordinator() && DataCommands.onlyReads(request);
-            return new Step(
+            return new Fragment(
                     routes,
                     slots,
                     request,
                     isRead ? GetOperation.newBuilder().setRedis(request).build() : null);
         }
 
-        /** Builds the reply to EXEC from the replies of the steps, and runs the commands without keys, in order. */
-        private Plan replies(List<RedisReply> ofSteps) {
+        /** Builds the reply to EXEC from the replies of the fragments, and runs the commands without keys, in order. */
+        private Plan replies(List<RedisReply> ofFragments) {
             var replies = new ArrayList<CompletableFuture<Reply>>();
             int next = 0;
             for (Plan part : parts) {
                 if (part instanceof Plan.Keyed keyed) {
-                    int count = keyed.steps().size();
-                    replies.add(CompletableFuture.completedFuture(reply(keyed, ofSteps.subList(next, next + count))));
+                    int count = keyed.fragments().size();
+                    replies.add(
+                            CompletableFuture.completedFuture(reply(keyed, ofFragments.subList(next, next + count))));
                     next += count;
                 } else {
                     replies.add(
@@ -362,10 +363,10 @@ public final class TransactionCommands {
                     .exceptionally(Transaction::error);
         }
 
-        private static Reply reply(Plan.Keyed plan, List<RedisReply> ofSteps) {
+        private static Reply reply(Plan.Keyed plan, List<RedisReply> ofFragments) {
             try {
-                ofSteps.forEach(Step::requireNoError);
-                return (Reply) plan.then().apply(ofSteps);
+                ofFragments.forEach(Fragment::requireNoError);
+                return (Reply) plan.then().apply(ofFragments);
             } catch (RuntimeException failure) {
                 return error(failure);
             }

@@ -24,7 +24,7 @@ public final class Waiter implements Plan {
     public final Request request;
     public final Blocking blocking;
 
-    /** The plan for one attempt of the command. It has exactly one step. */
+    /** The plan for one attempt of the command. It has exactly one fragment. */
     final Plan.Keyed attempt;
 
     /**
@@ -73,15 +73,15 @@ public final class Waiter implements Plan {
      * served or canceled. Called on the connection's thread.
      */
     CompletableFuture<Plan> block(PendingCommand run) {
-        var step = attempt.steps().get(0);
-        step.run = run;
+        var fragment = attempt.fragments().get(0);
+        fragment.run = run;
         var response = new CompletableFuture<WriteReply>();
         wait = request.services
                 .node()
                 .partitions()
                 .await(
-                        step.write(false),
-                        () -> DividedRead.ofFirstLook(step.request, step.table.slots()),
+                        fragment.write(false),
+                        () -> DividedRead.ofFirstLook(fragment.request, fragment.table.slots()),
                         request.services.deadline(),
                         response::complete);
         request.client.waiter = this;
@@ -97,13 +97,14 @@ public final class Waiter implements Plan {
         return response.thenApply(reply -> {
             request.client.waiter = null;
             run.hasBlocked = isWaiting();
-            step.onWriteReply(reply);
-            step.explainIfSwitched(request.services.routing());
-            describeRoute(step, run.context());
-            // Charge the outcome now instead of in the connection's next turn, because one write may wake thousands of
+            fragment.onWriteReply(reply);
+            fragment.explainIfSwitched(request.services.routing());
+            describeRoute(fragment, run.context());
+            // Charge the outcome now instead of in the connection's next activation, because one write may wake
+            // thousands of
             // readers.
-            request.client.collected.resize(step.outcomeHeapBytes());
-            return step.error == null && step.outcome().hasCanceled() ? interruption.get() : attempt.next();
+            request.client.collected.resize(fragment.outcomeHeapBytes());
+            return fragment.error == null && fragment.outcome().hasCanceled() ? interruption.get() : attempt.next();
         });
     }
 
@@ -138,14 +139,14 @@ public final class Waiter implements Plan {
         return wait.hasBegun();
     }
 
-    private static void describeRoute(Step step, RequestContext context) {
-        if (step.outcome != null) {
-            // XREAD with $ has begun with other steps.
-            context.setSlots(step.slots);
-            context.setCommands(step.request);
-            context.setOutcome(step.outcome);
-            if (!step.isForCoordinator() || !context.isReadByWatermark()) {
-                context.setResponder(step.partition);
+    private static void describeRoute(Fragment fragment, RequestContext context) {
+        if (fragment.outcome != null) {
+            // XREAD with $ has begun with other fragments.
+            context.setSlots(fragment.slots);
+            context.setCommands(fragment.request);
+            context.setOutcome(fragment.outcome);
+            if (!fragment.isForCoordinator() || !context.isReadByWatermark()) {
+                context.setResponder(fragment.partition);
             }
         }
     }

@@ -26,8 +26,8 @@
  * <p><b>Redis commands</b> are sent to the partition as the client's arguments, and their outcome is the reply. Each
  * command on keys is one function over {@code KeySpace}, collected in {@code kv.redis.DataCommands}. A write runs on
  * the primary; a read runs on any replica that may serve it, over a read-only view ({@code Queries}). In the port,
- * {@code CommandPlanner} makes a command a {@code Step} for its keys' partition, or for the coordinator if they have several, and
- * {@code StepQueues} keeps the steps of a connection in order. {@code MULTI} is one operation with several
+ * {@code CommandPlanner} makes a command a {@code Fragment} for its keys' partition, or for the coordinator if they have several, and
+ * {@code FragmentQueues} keeps the fragments of a connection in order. {@code MULTI} is one operation with several
  * commands. {@code CommandTable} adds the commands about connections,
  * scans and the node. gRPC's {@code Execute} sends one command on keys as one operation, in the client's write session
  * ({@code RedisCalls}).

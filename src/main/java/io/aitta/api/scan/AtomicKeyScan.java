@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the keys of several partitions as of one instant, without a lock. It opens a snapshot of each partition, and then
- * checks that no partition has applied another entry. If so, all snapshots were current between these two rounds: this
+ * checks that no partition has applied another entry. If so, all snapshots were current between these two passes: this
  * is the double collect of Afek et al., "Atomic Snapshots of Shared Memory". No snapshot has a part of a transaction,
  * because a strong scan does not begin while a key of its span is locked.
  *
- * <p>The table must be without writes only for these two rounds, not while the keys are read. Only one call may be in
+ * <p>The table must be without writes only for these two passes, not while the keys are read. Only one call may be in
  * progress at a time.
  */
 public final class AtomicKeyScan {

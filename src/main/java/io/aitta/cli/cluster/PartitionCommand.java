@@ -120,7 +120,7 @@ final class PartitionCommand extends CommandGroup {
             return Optional.empty();
         }
         boolean isCoordinator = recovered == PartitionId.COORDINATOR;
-        var kept = new ArrayList<AffectedTurns.Kept>();
+        var kept = new ArrayList<AffectedTurns.Survivor>();
         for (Partition partition : live.getPartitionsList()) {
             if (isCoordinator || partition.getPartition() == recovered) {
                 // Without a primary, the log may have locks that no replica has applied.
@@ -128,10 +128,10 @@ final class PartitionCommand extends CommandGroup {
                 var replicas = partition.getReplicasList().stream()
                         .map(Replica::getState)
                         .filter(ReplicaState::getKnown)
-                        .map(state ->
-                                new AffectedTurns.Kept(state.hasTurnState() ? state.getTurnState() : null, isComplete))
+                        .map(state -> new AffectedTurns.Survivor(
+                                state.hasTurnState() ? state.getTurnState() : null, isComplete))
                         .toList();
-                kept.addAll(replicas.isEmpty() ? List.of(new AffectedTurns.Kept(null, false)) : replicas);
+                kept.addAll(replicas.isEmpty() ? List.of(new AffectedTurns.Survivor(null, false)) : replicas);
             }
         }
         return AffectedTurns.first(kept, !isCoordinator);

@@ -19,10 +19,10 @@ public final class ListIndexes {
     private static final int RUN_BYTES = 128;
 
     /** @param bytes the size of the entry when it was stored */
-    private record Kept(ListIndex index, long bytes) {}
+    private record Cached(ListIndex index, long bytes) {}
 
     /** The least recently stored index is first. */
-    private final LinkedHashMap<ByteString, Kept> indexes = new LinkedHashMap<>();
+    private final LinkedHashMap<ByteString, Cached> indexes = new LinkedHashMap<>();
 
     private long bytes;
 
@@ -36,7 +36,7 @@ public final class ListIndexes {
     /** Stores an index. Must be called again after the index has changed, so that its size is accounted for. */
     public void put(ByteString key, ListIndex index) {
         remove(key);
-        var kept = new Kept(index, key.size() + RUN_BYTES * (1L + index.runs()));
+        var kept = new Cached(index, key.size() + RUN_BYTES * (1L + index.runs()));
         if (kept.bytes > MAX_BYTES) {
             return;
         }
@@ -53,7 +53,7 @@ public final class ListIndexes {
     }
 
     Optional<ListIndex> of(ByteString key) {
-        return Optional.ofNullable(indexes.get(key)).map(Kept::index);
+        return Optional.ofNullable(indexes.get(key)).map(Cached::index);
     }
 
     /** Empties the index of a deleted key. The index is kept, because a queue that has run empty is filled again. */

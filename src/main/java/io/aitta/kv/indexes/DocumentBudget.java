@@ -1,14 +1,14 @@
 package io.aitta.kv.indexes;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.indexes.DocumentReader.Unfit;
+import io.aitta.kv.indexes.DocumentReader.NotIndexable;
 import io.aitta.kv.json.JsonBudget;
 import java.util.function.LongConsumer;
 
 /**
  * Counts what one key contributes to one index, value by value and over all fields, because many fields and the
  * branches of a path may select the same value again and again. The limits are constants, and count steps and not time,
- * so that all replicas index the same keys. Every method throws {@link Unfit} at a limit.
+ * so that all replicas index the same keys. Every method throws {@link NotIndexable} at a limit.
  */
 final class DocumentBudget {
 
@@ -110,7 +110,7 @@ final class DocumentBudget {
 
     private void require(boolean isWithinLimit, String problem) {
         if (!isWithinLimit) {
-            throw new Unfit(field, problem);
+            throw new NotIndexable(field, problem);
         }
     }
 }

@@ -26,12 +26,12 @@ public final class DocumentReader {
     private static final double MAX_LATITUDE = 85.05112878;
 
     /** Ends the reading of a key that cannot be indexed. */
-    static final class Unfit extends RuntimeException {
+    static final class NotIndexable extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         final String reason;
 
-        Unfit(SchemaField field, String problem) {
+        NotIndexable(SchemaField field, String problem) {
             super(problem, null, false, false);
             reason = problem + " (field `" + field.name() + "`)";
         }
@@ -72,7 +72,7 @@ public final class DocumentReader {
             return json != null
                     ? json.read(new JsonDocument(rows, new JsonBudget(() -> {}, heap)).text(), budget)
                     : readHash(new HashValue(rows), nowMillis, budget);
-        } catch (Unfit unfit) {
+        } catch (NotIndexable unfit) {
             return new Source.Invalid(unfit.reason);
         }
     }
@@ -102,7 +102,7 @@ public final class DocumentReader {
             case GEO -> new Source.Field(field, List.of(), point(field, value));
             case VECTOR -> {
                 if (value.size() != field.vector().blobBytes()) {
-                    throw new Unfit(
+                    throw new NotIndexable(
                             field,
                             "Could not add vector with blob size " + value.size() + " (expected size "
                                     + field.vector().blobBytes() + ")");
@@ -114,7 +114,7 @@ public final class DocumentReader {
 
     static Source.Field vector(SchemaField field, double[] elements) {
         if (!field.vector().isInRange(elements)) {
-            throw new Unfit(field, "The vector has an element that is too large, or is not a number");
+            throw new NotIndexable(field, "The vector has an element that is too large, or is not a number");
         }
         return new Source.Field(field, List.of(), elements);
     }
@@ -123,7 +123,7 @@ public final class DocumentReader {
         try {
             return Numbers.score(text, "");
         } catch (RedisException notANumber) {
-            throw new Unfit(field, "Invalid numeric value: '" + excerpt(text) + "'");
+            throw new NotIndexable(field, "Invalid numeric value: '" + excerpt(text) + "'");
         }
     }
 
@@ -131,12 +131,12 @@ public final class DocumentReader {
     static double[] point(SchemaField field, ByteString text) {
         String[] parts = excerpt(text).strip().split("\\s*,\\s*|\\s+", -1);
         if (parts.length != 2 || text.size() > 128) {
-            throw new Unfit(field, "Invalid geo string: '" + excerpt(text) + "'");
+            throw new NotIndexable(field, "Invalid geo string: '" + excerpt(text) + "'");
         }
         double longitude = number(field, ByteString.copyFromUtf8(parts[0]));
         double latitude = number(field, ByteString.copyFromUtf8(parts[1]));
         if (Math.abs(longitude) > 180 || Math.abs(latitude) > MAX_LATITUDE) {
-            throw new Unfit(field, "Invalid geo coordinates: " + longitude + ", " + latitude);
+            throw new NotIndexable(field, "Invalid geo coordinates: " + longitude + ", " + latitude);
         }
         return new double[] {longitude, latitude};
     }

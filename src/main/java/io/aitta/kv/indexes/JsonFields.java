@@ -1,7 +1,7 @@
 package io.aitta.kv.indexes;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.indexes.DocumentReader.Unfit;
+import io.aitta.kv.indexes.DocumentReader.NotIndexable;
 import io.aitta.kv.json.JsonException;
 import io.aitta.kv.json.JsonPath;
 import io.aitta.kv.json.JsonValue;
@@ -70,7 +70,7 @@ final class JsonFields {
         try {
             return paths.get(field.position()).select(root);
         } catch (JsonException failure) {
-            throw new Unfit(field, failure.getMessage());
+            throw new NotIndexable(field, failure.getMessage());
         }
     }
 
@@ -93,7 +93,8 @@ final class JsonFields {
         var texts = new ArrayList<ByteString>();
         for (var value : values) {
             if (!fits(field.type(), value)) {
-                throw new Unfit(field, "Invalid JSON type: " + value.type() + " cannot be indexed as " + field.type());
+                throw new NotIndexable(
+                        field, "Invalid JSON type: " + value.type() + " cannot be indexed as " + field.type());
             } else if (!value.isNumeric()) {
                 var text = ByteString.copyFromUtf8(value.asString());
                 budget.addText(text);
@@ -126,7 +127,7 @@ final class JsonFields {
         var elements = array.elements();
         int dimensions = field.vector().dimensions();
         if (elements.size() != dimensions || !elements.stream().allMatch(JsonValue::isNumeric)) {
-            throw new Unfit(field, "Invalid vector: expected an array of " + dimensions + " numbers");
+            throw new NotIndexable(field, "Invalid vector: expected an array of " + dimensions + " numbers");
         }
         return DocumentReader.vector(field, doubles(elements));
     }

@@ -69,11 +69,11 @@ public record Rdb(ValueType type, List<Element> elements) {
     }
 
     /** A value whose elements are read from the input as they are consumed, so that it may be larger than memory. */
-    public record Unread(ValueType type, Stream<Element> elements) {}
+    public record StreamedValue(ValueType type, Stream<Element> elements) {}
 
-    static Unread read(RdbInput in, int encoding) {
+    static StreamedValue read(RdbInput in, int encoding) {
         return switch (encoding) {
-            case STRING -> new Unread(VALUE_TYPE_STRING, Stream.of(new Element(List.of(in.string()))));
+            case STRING -> new StreamedValue(VALUE_TYPE_STRING, Stream.of(new Element(List.of(in.string()))));
             case LIST -> of(VALUE_TYPE_LIST, 1, in.lazily(() -> List.of(in.string())));
             case LIST_ZIPLISTS -> of(VALUE_TYPE_LIST, 1, in.lazily(in::ziplist));
             case LIST_LISTPACKS ->
@@ -88,7 +88,7 @@ public record Rdb(ValueType type, List<Element> elements) {
             case HASH_ZIPLIST -> of(VALUE_TYPE_HASH, 2, in.ziplist());
             case HASH_LISTPACK -> of(VALUE_TYPE_HASH, 2, in.listpack());
             case EXPIRING_HASH_OF_VALKEY, EXPIRING_HASH, EXPIRING_HASH_LISTPACK ->
-                new Unread(VALUE_TYPE_HASH, expiringFields(in, encoding));
+                new StreamedValue(VALUE_TYPE_HASH, expiringFields(in, encoding));
             case ZSET -> of(VALUE_TYPE_SORTED_SET, 2, in.lazily(() -> List.of(in.string(), in.score())));
             case ZSET_ZIPLIST -> of(VALUE_TYPE_SORTED_SET, 2, in.ziplist());
             case ZSET_LISTPACK -> of(VALUE_TYPE_SORTED_SET, 2, in.listpack());
@@ -96,8 +96,8 @@ public record Rdb(ValueType type, List<Element> elements) {
                     RdbStreams.REDIS_7,
                     RdbStreams.REDIS_7_2,
                     RdbStreams.REDIS_8_6,
-                    RdbStreams.REDIS_8_8 -> new Unread(VALUE_TYPE_STREAM, RdbStreams.read(in, encoding));
-            case RdbArrays.ENCODING -> new Unread(ValueType.VALUE_TYPE_ARRAY, RdbArrays.read(in));
+                    RdbStreams.REDIS_8_8 -> new StreamedValue(VALUE_TYPE_STREAM, RdbStreams.read(in, encoding));
+            case RdbArrays.ENCODING -> new StreamedValue(ValueType.VALUE_TYPE_ARRAY, RdbArrays.read(in));
             case RdbJson.MODULE_VALUE -> document(in, in.length());
             default ->
                 throw new IllegalArgumentException(
@@ -106,7 +106,7 @@ public record Rdb(ValueType type, List<Element> elements) {
         };
     }
 
-    static Unread document(RdbInput in, long moduleId) {
+    static StreamedValue document(RdbInput in, long moduleId) {
         return of(ValueType.VALUE_TYPE_JSON, 1, List.of(RdbJson.read(in, moduleId)));
     }
 
@@ -128,12 +128,12 @@ public record Rdb(ValueType type, List<Element> elements) {
         });
     }
 
-    private static Unread of(ValueType type, int width, List<ByteString> items) {
-        return new Unread(type, Lists.partition(items, width).stream().map(Element::new));
+    private static StreamedValue of(ValueType type, int width, List<ByteString> items) {
+        return new StreamedValue(type, Lists.partition(items, width).stream().map(Element::new));
     }
 
-    private static Unread of(ValueType type, int width, Stream<List<ByteString>> parts) {
-        return new Unread(
+    private static StreamedValue of(ValueType type, int width, Stream<List<ByteString>> parts) {
+        return new StreamedValue(
                 type,
                 parts.flatMap(items -> Lists.partition(items, width).stream()).map(Element::new));
     }

@@ -41,7 +41,7 @@ public final class RdbFile {
          *
          * @param expiresAtMillis in Unix milliseconds; 0 for never. May be in the past
          */
-        void key(int database, ByteString key, long expiresAtMillis, Rdb.Unread value);
+        void key(int database, ByteString key, long expiresAtMillis, Rdb.StreamedValue value);
 
         /**
          * Receives something that Aitta cannot store, and that the reader has skipped: a value of a module's type, or a

@@ -19,7 +19,7 @@ public final class AffectedTurns {
      * @param state null if it is unknown
      * @param isComplete whether the partition loses no committed entry
      */
-    public record Kept(@Nullable TurnState state, boolean isComplete) {}
+    public record Survivor(@Nullable TurnState state, boolean isComplete) {}
 
     private AffectedTurns() {}
 
@@ -31,7 +31,7 @@ public final class AffectedTurns {
     }
 
     /** The first turn that may be incomplete; {@link Turns#NONE} if any turn may be, and empty if all are whole. */
-    public static Optional<TurnNumber> first(List<Kept> partitions, boolean isCoordinatorComplete) {
+    public static Optional<TurnNumber> first(List<Survivor> partitions, boolean isCoordinatorComplete) {
         return partitions.stream()
                 .filter(kept ->
                         !kept.isComplete || !isCoordinatorComplete && (kept.state == null || kept.state.getLocked()))

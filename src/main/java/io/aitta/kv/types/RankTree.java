@@ -126,7 +126,7 @@ final class RankTree {
      * A node, its range of names from {@code from} to {@code to} (exclusive), and the number of names before that
      * range.
      */
-    private record Place(Node node, ByteString from, ByteString to, long before) {}
+    private record Subtree(Node node, ByteString from, ByteString to, long before) {}
 
     private final Elements rows;
     private final Window.Rows index;
@@ -167,7 +167,7 @@ final class RankTree {
         return Elements.ORDER.compare(name, all.to()) >= 0 ? size() : rank(leafOf(name), name);
     }
 
-    private long rank(Place leaf, ByteString name) {
+    private long rank(Subtree leaf, ByteString name) {
         return leaf.before() + walk(leaf.from(), name, leaf.node().count);
     }
 
@@ -222,7 +222,7 @@ final class RankTree {
         return count[0];
     }
 
-    private Place leafOf(ByteString name) {
+    private Subtree leafOf(ByteString name) {
         var leaf = rootPlace();
         while (!leaf.node().isLeaf()) {
             leaf = child(leaf, children(leaf.node()).childWith(name));
@@ -230,17 +230,17 @@ final class RankTree {
         return leaf;
     }
 
-    private Place rootPlace() {
-        return new Place(root, all.from(), all.to(), 0);
+    private Subtree rootPlace() {
+        return new Subtree(root, all.from(), all.to(), 0);
     }
 
-    private Place child(Place parent, int at) {
+    private Subtree child(Subtree parent, int at) {
         var children = children(parent.node());
         long before = parent.before();
         for (int i = 0; i < at; i++) {
             before += children.countOf(i);
         }
-        return new Place(
+        return new Subtree(
                 children.get(at),
                 at == 0 ? parent.from() : children.get(at).low,
                 at == children.size() - 1 ? parent.to() : children.get(at + 1).low,
@@ -301,7 +301,7 @@ final class RankTree {
      * Restores the shape of a changed subtree, and returns the nodes that replace it: none if it is empty, and several
      * if it was split.
      */
-    private List<Node> reshape(Place place) {
+    private List<Node> reshape(Subtree place) {
         var node = place.node();
         if (node.count == 0) {
             free(node);
@@ -363,7 +363,7 @@ final class RankTree {
             rest = leaf;
         }
 
-        List<Node> run(Place place) {
+        List<Node> run(Subtree place) {
             index.visit(place.from(), place.to(), false, this);
             leaves.add(rest);
             for (var leaf : leaves) {

@@ -7,8 +7,8 @@ import io.aitta.proto.record.v1.CrossPartitionReport;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.UsageReport;
 import io.aitta.proto.v1.CrossPartitionTraffic;
-import io.aitta.topology.Halving;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import java.util.Collection;
@@ -55,7 +55,7 @@ public record CrossPartitionReports(CrossPartitionMeter meter, Topology topology
     }
 
     private static long straddling(SlotRange owned, Map<SlotRange, Double> spans) {
-        int middle = Halving.upperHalf(owned).first();
+        int middle = SplitPoints.upperHalf(owned).first();
         return Math.round(spans.entrySet().stream()
                 .filter(span -> owned.contains(span.getKey()))
                 .filter(span -> span.getKey().first() < middle

@@ -3,7 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.kv.Operations;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.StepWanted;
+import io.aitta.proto.record.v1.UnlockWanted;
 import io.aitta.proto.v1.TurnNumber;
 import java.time.Duration;
 import java.util.List;
@@ -11,9 +11,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the table's coordinator for a Step when a primary has held the same locks for a second. A partition must never
+ * Asks the table's coordinator for a lock request when a primary has held the same locks for a second. A partition must never
  * release a lock by itself, because the coordinator may have committed changes for it. But the coordinator may not know of
- * the lock: its primary may have failed before the turn was committed, or the Step may have arrived after its turn had
+ * the lock: its primary may have failed before the turn was committed, or the lock request may have arrived after its turn had
  * ended. Used only by the {@link ReplicaLog} actor.
  */
 final class LockWatch {
@@ -48,7 +48,7 @@ final class LockWatch {
         var stayed = lockingTurn().filter(turn -> turn.equals(watched));
         watched = null;
         local.gauges().setLockedMillis(stayed.isEmpty() ? 0 : local.gauges().lockedMillis() + INTERVAL.toMillis());
-        stayed.ifPresent(this::askForStep);
+        stayed.ifPresent(this::askForUnlock);
     }
 
     private Optional<TurnNumber> lockingTurn() {
@@ -56,11 +56,11 @@ final class LockWatch {
         return LockedKeys.holdsAny(locks) && local.isPrimary() ? Optional.of(locks.getTurn()) : Optional.empty();
     }
 
-    private void askForStep(TurnNumber turn) {
+    private void askForUnlock(TurnNumber turn) {
         var coordinator = local.id().coordinator();
         var wanted =
-                StepWanted.newBuilder().setPartition(local.id().partition()).setTurn(turn);
-        var operations = List.of(Operations.encode(Operation.newBuilder().setStepWanted(wanted), null));
+                UnlockWanted.newBuilder().setPartition(local.id().partition()).setTurn(turn);
+        var operations = List.of(Operations.encode(Operation.newBuilder().setUnlockWanted(wanted), null));
         long now = local.nowNanos();
         var write = new Replica.Write(0, null, false, now, now + INTERVAL.toNanos(), response -> {}, 0, operations);
         // Every replica is asked, and forwards the request to its primary. The topology may name a former primary, or a

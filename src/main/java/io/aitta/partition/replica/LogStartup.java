@@ -24,8 +24,8 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * contradict each other, it reports corruption. Used only by that actor.
  */
 final class LogStartup {
-    /** @param firstStep brings the binlog into line with the store */
-    record Started(RunningLog log, LogStep firstStep) {}
+    /** @param firstAction brings the binlog into line with the store */
+    record Started(RunningLog log, LogAction firstAction) {}
 
     private final LogContext logContext;
     private final ActorContext<Command> context;

@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
-import io.aitta.coordinator.Guessing;
+import io.aitta.coordinator.Reconnaissance;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.metrics.WriteStages;
 import io.aitta.proto.record.v1.Split;
@@ -43,7 +43,7 @@ interface Proposer {
 
     static Proposer of(ProposerContext context) {
         return context.local.id().isCoordinator()
-                ? new TurnProposer(context, AttemptThreads.SHARED, Guessing.TRIES)
+                ? new TurnProposer(context, AttemptThreads.SHARED, Reconnaissance.TRIES)
                 : new PartitionProposer(context);
     }
 

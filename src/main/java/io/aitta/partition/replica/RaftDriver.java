@@ -67,7 +67,7 @@ final class RaftDriver {
         this.lockWatch = new LockWatch(replicaContext, local);
     }
 
-    LogStep decide(Input input) {
+    LogAction decide(Input input) {
         return carryOut(raft.decide(input, local.nowNanos()));
     }
 
@@ -79,12 +79,12 @@ final class RaftDriver {
         finish(ready);
     }
 
-    LogStep carryOut(Ready ready) {
+    LogAction carryOut(Ready ready) {
         return carryOut(ready, () -> {});
     }
 
     /** @param after runs when the events are durable and all effects are done */
-    LogStep carryOut(Ready ready, Runnable after) {
+    LogAction carryOut(Ready ready, Runnable after) {
         for (var effect : ready.before()) {
             Invariant.check(
                     !(effect instanceof Effect.InstallSnapshot),
@@ -97,9 +97,9 @@ final class RaftDriver {
             finish(ready);
             publish();
             after.run();
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
-        return new LogStep.Persist(ready.events(), () -> {
+        return new LogAction.Persist(ready.events(), () -> {
             finish(ready);
             finish(raft.persisted(local.nowNanos()));
             publish();
@@ -171,7 +171,7 @@ final class RaftDriver {
      * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, or for
      * {@link LocalReplicas#liftFence}, and none of its timeouts runs meanwhile.
      */
-    LogStep onWakeUp(long dueNanos) {
+    LogAction onWakeUp(long dueNanos) {
         timerAt = Long.MAX_VALUE;
         long due = Math.min(dueNanos, local.nowNanos());
         var self = context.getSelf();
@@ -179,7 +179,7 @@ final class RaftDriver {
                 && (replicaContext.replicas().isFenced()
                         || !local.electionTicket.tryStart(
                                 raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE))));
-        return mustWait ? LogStep.DONE : decide(new Input.WakeUp(due));
+        return mustWait ? LogAction.DONE : decide(new Input.WakeUp(due));
     }
 
     void checkLocks() {
@@ -195,23 +195,23 @@ final class RaftDriver {
 
     // ---- new entries --------------------------------------------------------------------------------------------
 
-    LogStep appendBatch(byte[] entry) {
+    LogAction appendBatch(byte[] entry) {
         effects.expectBatch(entry.length);
         return append(entry);
     }
 
     /** Invariant: the log gets each entry of the {@link Proposer}, which evaluates later writes on top of that entry. */
-    private LogStep append(byte[] entry) {
+    private LogAction append(byte[] entry) {
         var ready = raft.decide(new Input.Propose(entry), local.nowNanos());
         Invariant.check(!ready.events().isEmpty(), "an entry was evaluated, but is not appended to the log");
         return carryOut(ready);
     }
 
-    LogStep splitIfDue() {
+    LogAction splitIfDue() {
         var status = raft.status(local.nowNanos());
         var split = dueSplit(status);
         if (split.isEmpty()) {
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         byte[] entry = local.resources().stalls().watch(() -> proposer.split(split.get(), status));
         publisher.publishSplit();
@@ -227,16 +227,16 @@ final class RaftDriver {
 
     // ---- snapshots ----------------------------------------------------------------------------------------------
 
-    LogStep keepHistory(KeepHistory keep) {
+    LogAction keepHistory(KeepHistory keep) {
         return snapshot.isFetchedBy(keep.by())
-                ? new LogStep.Persist(List.of(keep.part()), () -> keep.by().tell(SnapshotFetcher.Next.INSTANCE))
-                : LogStep.DONE;
+                ? new LogAction.Persist(List.of(keep.part()), () -> keep.by().tell(SnapshotFetcher.Next.INSTANCE))
+                : LogAction.DONE;
     }
 
-    LogStep onFetched(Fetched fetched) {
+    LogAction onFetched(Fetched fetched) {
         var input = snapshot.fetched(fetched);
         if (input.isEmpty()) {
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         // First apply the splits that the snapshot would skip. The snapshot lacks the rows of their children, and if
         // this replica was in the majority that committed a split, it must keep those rows.
@@ -250,11 +250,11 @@ final class RaftDriver {
         }
         ready.before().forEach(effects::perform);
         ready.before().clear();
-        return new LogStep.FlushStore(ready);
+        return new LogAction.FlushStore(ready);
     }
 
-    /** Completes the step of a {@link LogStep.FlushStore}, now that the snapshot is durable. */
-    LogStep recordSnapshot(Ready rest) {
+    /** Completes the step of a {@link LogAction.FlushStore}, now that the snapshot is durable. */
+    LogAction recordSnapshot(Ready rest) {
         return carryOut(rest, this::openChanges);
     }
 

@@ -64,7 +64,7 @@ public final class ReadGate {
     static final long CORRUPT_GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** {@link #readFirst} begins no further read after this much time. */
-    private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long TIME_SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /**
      * The maximum number of threads of the client ports that run Redis read commands on this replica at once. Further
@@ -216,10 +216,10 @@ public final class ReadGate {
     public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
         return Iterables.all(gets, Queries::needsOnlyValue)
                 ? read(gets, level)
-                : readChecked(level, permission -> readForOneTurn(gets, level, permission), unused -> {});
+                : readChecked(level, permission -> readForOneTimeSlice(gets, level, permission), unused -> {});
     }
 
-    private Reading readForOneTurn(List<GetOperation> gets, ReadLevel level, Permission permission) {
+    private Reading readForOneTimeSlice(List<GetOperation> gets, ReadLevel level, Permission permission) {
         long begun = clock.nanos();
         var outcomes = new ArrayList<GetOutcome>();
         long bytes = 0;
@@ -237,7 +237,9 @@ public final class ReadGate {
             }
             outcomes.add(outcome);
             bytes += outcome.getSerializedSize();
-        } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && clock.nanos() - begun < TURN_NANOS);
+        } while (outcomes.size() < gets.size()
+                && bytes < SizeLimits.FIELDS_READ
+                && clock.nanos() - begun < TIME_SLICE_NANOS);
         return new Reading(outcomes, progress.newestIndex(), permission.isLease);
     }
 
@@ -446,7 +448,7 @@ public final class ReadGate {
 
             @Override
             public boolean isSlow() {
-                return clock.nanos() - begun >= TURN_NANOS;
+                return clock.nanos() - begun >= TIME_SLICE_NANOS;
             }
 
             @Override

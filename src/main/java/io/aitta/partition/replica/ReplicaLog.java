@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The actor that owns the binlog of one replica. It connects Pekko Persistence with the parts that do the work:
  * {@link LogStartup} starts {@link RaftNode}, which makes all decisions, {@link RunningLog} turns commands into its inputs,
- * and {@link RaftDriver} carries out its steps. Each command results in a {@link LogStep}.
+ * and {@link RaftDriver} carries out its steps. Each command results in a {@link LogAction}.
  *
  * <p>The actor stops when the journal or the store fails, or when an invariant breaks. Its parent {@link Replica} then
  * starts another one, from what is on disk.
@@ -145,7 +145,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     private record Running(RunningLog log) implements Phase {}
 
-    /** See {@link LogStep.FlushStore}. Ends with {@link SnapshotFlushed}. Invariant: no event is persisted meanwhile. */
+    /** See {@link LogAction.FlushStore}. Ends with {@link SnapshotFlushed}. Invariant: no event is persisted meanwhile. */
     private record Installing(RunningLog log, Ready rest) implements Phase {}
 
     /**
@@ -256,7 +256,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         if (phase instanceof Loading loading && command instanceof Begin begin) {
             var started = loading.startup().start(begin);
             phase = new Starting(started.log());
-            return effectOf(started.log(), started.firstStep());
+            return effectOf(started.log(), started.firstAction());
         }
         if (phase instanceof Starting starting && command instanceof EnterGroup enter) {
             return runAfter(starting.log(), starting.log().enterGroup(enter.input()));
@@ -270,23 +270,23 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         return Effect().stash();
     }
 
-    private Effect<BinlogEvent, BinlogState> runAfter(RunningLog log, LogStep step) {
+    private Effect<BinlogEvent, BinlogState> runAfter(RunningLog log, LogAction action) {
         phase = new Running(log);
-        return effectOf(log, step).thenUnstashAll();
+        return effectOf(log, action).thenUnstashAll();
     }
 
-    private EffectBuilder<BinlogEvent, BinlogState> effectOf(RunningLog log, LogStep step) {
-        if (step instanceof LogStep.Persist persist) {
+    private EffectBuilder<BinlogEvent, BinlogState> effectOf(RunningLog log, LogAction action) {
+        if (action instanceof LogAction.Persist persist) {
             return Effect().persist(persist.events()).thenRun((BinlogState evolved) -> persist.whenDurable()
                     .run());
         }
-        if (step instanceof LogStep.FlushStore flush) {
+        if (action instanceof LogAction.FlushStore flush) {
             phase = new Installing(log, flush.rest());
             context.pipeToSelf(
                     local.resources().sharedFlush().request(replicaContext.store(), context.getSystem()),
                     (done, failure) -> new SnapshotFlushed(failure));
         } else {
-            Invariant.checkKind(step, step instanceof LogStep.Done);
+            Invariant.checkKind(action, action instanceof LogAction.Done);
         }
         return Effect().none();
     }

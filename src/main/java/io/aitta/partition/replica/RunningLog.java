@@ -77,7 +77,7 @@ final class RunningLog {
     }
 
     /** @param input tells {@link RaftNode} whether to bootstrap or join its group */
-    LogStep enterGroup(Input input) {
+    LogAction enterGroup(Input input) {
         replicaContext.splits().parentOf(id).ifPresent(from -> prepareElection(from.id()));
         return driver.decide(input);
     }
@@ -95,24 +95,24 @@ final class RunningLog {
         }
     }
 
-    LogStep run(Command command) {
+    LogAction run(Command command) {
         if (command instanceof Propose propose) {
             return propose(propose);
         }
         if (command instanceof Resume resume) {
             resume.action().run();
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (command instanceof WakeUp wakeUp) {
             return driver.onWakeUp(wakeUp.dueNanos());
         }
         if (command instanceof ConnectionLost lost) {
             proposer.forgetWaitersOf(lost.node());
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (command instanceof CheckLocks) {
             driver.checkLocks();
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (command instanceof SplitIfDue) {
             return driver.splitIfDue();
@@ -129,13 +129,13 @@ final class RunningLog {
         }
         if (command instanceof Inspect inspect) {
             inspect.response().complete(report());
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (command instanceof ReportEnd report) {
             report.response()
                     .complete(RunningReplicas.endsOf(
                             id, local.store().applyState(), state.durable().log()));
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (command instanceof Perform perform) {
             return perform(perform);
@@ -172,7 +172,7 @@ final class RunningLog {
     }
 
     /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
-    private LogStep propose(Propose batch) {
+    private LogAction propose(Propose batch) {
         var writes = batch.writes();
         var status = raft.status(local.nowNanos());
         var declined = raft.checkProposal()
@@ -193,19 +193,19 @@ final class RunningLog {
             local.actor()
                     .tell(new Replica.Returned(
                             writes, declined.get().reason(), declined.get().message()));
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         // Send this round's messages first, so that the responses to the previous entry do not wait for this
         // evaluation.
         Round.beforeSlowStep();
         var proposal = proposer.propose(batch, status).orElse(null);
         if (proposal == null) {
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         inFlight.propose(proposal);
         if (proposal.entry() == null) {
             local.actor().tell(new Replica.Appended(List.of()));
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         replicaContext.metrics().expired(proposal.expiredKeys());
         local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
@@ -235,7 +235,7 @@ final class RunningLog {
                         local.slowedFor().orElse(null)));
     }
 
-    private LogStep perform(Perform perform) {
+    private LogAction perform(Perform perform) {
         var adminCommand = perform.adminCommand();
         var status = raft.status(local.nowNanos());
         boolean isForSurvivor = adminCommand instanceof ReplicaCommand.Recover;
@@ -246,18 +246,18 @@ final class RunningLog {
                             adminCommand,
                             replicaContext.self() + " is not primary in term " + adminCommand.term() + " but "
                                     + status.role() + " in term " + status.term())));
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (adminCommand instanceof ReplicaCommand.Transfer transfer
                 && replicaContext.health().isStopping(transfer.target())) {
             // The orchestrator may have decided this before it heard of the stop.
             perform.response().complete(Optional.of(new Declined(adminCommand, transfer.target() + " is stopping")));
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         if (adminCommand instanceof ReplicaCommand.SlowDown slowDown) {
             local.throttle.startOrExtend(slowDown.learner(), status, local.nowNanos());
             perform.response().complete(Optional.empty());
-            return LogStep.DONE;
+            return LogAction.DONE;
         }
         var ready = raft.decide(inputOf(adminCommand), local.nowNanos());
         // Here a Declined effect refers to the admin command, not to a write batch, so handle it separately.
@@ -290,7 +290,7 @@ final class RunningLog {
     }
 
     /** Takes a checkpoint, and trims the Raft log and the history as {@code BinlogRetention} has planned. */
-    private LogStep checkpoint(Input.StoreFlushed flushed) {
+    private LogAction checkpoint(Input.StoreFlushed flushed) {
         var durable = state.durable();
         publishLaggingPeers();
         var ready = raft.decide(flushed, local.nowNanos());
@@ -301,7 +301,7 @@ final class RunningLog {
                 : LogIndex.min(flushed.trimTo(), flushed.index());
         var trimmed = state.history().trim(limit, local.nowMillis());
         if (trimmed.isPresent() && ready.events().isEmpty()) {
-            return new LogStep.Persist(List.of(trimmed.get()), () -> {});
+            return new LogAction.Persist(List.of(trimmed.get()), () -> {});
         }
         trimmed.ifPresent(ready.events()::add);
         return driver.carryOut(ready);

@@ -4,7 +4,7 @@ import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotMap;
 import io.aitta.coordinator.Coordinator;
-import io.aitta.coordinator.Guessing;
+import io.aitta.coordinator.Reconnaissance;
 import io.aitta.coordinator.TurnSummary;
 import io.aitta.coordinator.WaitingAttempt;
 import io.aitta.kv.Deferral;
@@ -50,7 +50,7 @@ final class TurnProposer implements Proposer {
     private final ReplicaContext node;
     private final ProposerContext context;
     private final TurnTransport transport;
-    private final Guessing guessing;
+    private final Reconnaissance reconnaissance;
 
     /** Null unless this replica is the primary in {@link #term}, and has applied its log. */
     private @Nullable Coordinator coordinator;
@@ -69,14 +69,14 @@ final class TurnProposer implements Proposer {
     private List<PartitionInfo> partitions = List.of();
     private SlotMap slotMap = new SlotMap(Map.of());
 
-    /** @param guesses see {@link Guessing#tries} */
+    /** @param guesses see {@link Reconnaissance#tries} */
     TurnProposer(ProposerContext context, AttemptThreads threads, int guesses) {
 
         this.context = context;
         this.local = context.local;
         this.node = context.node;
         this.transport = new TurnTransport(local, node.replicas(), threads);
-        this.guessing = new Guessing(guesses, transport::hintsOf);
+        this.reconnaissance = new Reconnaissance(guesses, transport::hintsOf);
     }
 
     // ---- a turn -------------------------------------------------------------------------------------------------
@@ -241,7 +241,7 @@ final class TurnProposer implements Proposer {
                             status.term().value(),
                             context.settingsFor(status),
                             this::currentSlotMap,
-                            guessing));
+                            reconnaissance));
         }
         return coordinator;
     }

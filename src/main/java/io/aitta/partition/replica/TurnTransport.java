@@ -30,20 +30,23 @@ record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptTh
                                     read, found.outcomes().get(0).getRows())
                             : new TurnMessage.Failed(read, ((Rejection) reply).message()));
         }
-        var step = (TurnMessage.SendStep) message;
-        byte[] operation = Operation.newBuilder().setStep(step.step()).build().toByteArray();
-        return access.send(partition, operation, deadlineNanos).thenApply(reply -> responseTo(step, reply));
+        var lockRequest = (TurnMessage.SendLockRequest) message;
+        byte[] operation = Operation.newBuilder()
+                .setLock(lockRequest.lockRequest())
+                .build()
+                .toByteArray();
+        return access.send(partition, operation, deadlineNanos).thenApply(reply -> responseTo(lockRequest, reply));
     }
 
-    private static TurnMessage.Response responseTo(TurnMessage.SendStep step, WriteReply reply) {
+    private static TurnMessage.Response responseTo(TurnMessage.SendLockRequest lockRequest, WriteReply reply) {
         if (reply instanceof WriteReply.Done done) {
             var outcome = done.decode();
-            return outcome.hasStep()
-                    ? new TurnMessage.Stepped(step, outcome.getStep(), done.index())
-                    : new TurnMessage.Failed(step, outcome.getRejected().getMessage());
+            return outcome.hasLock()
+                    ? new TurnMessage.LockResponse(lockRequest, outcome.getLock(), done.index())
+                    : new TurnMessage.Failed(lockRequest, outcome.getRejected().getMessage());
         }
         return new TurnMessage.Failed(
-                step,
+                lockRequest,
                 reply instanceof Rejection rejection ? rejection.message() : ((WriteReply.Unknown) reply).message());
     }
 
@@ -55,7 +58,7 @@ record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptTh
                 new TurnMessage.Failed(read, "it has not responded to a read in time"));
     }
 
-    /** See {@link io.aitta.coordinator.Guessing#hints}. */
+    /** See {@link io.aitta.coordinator.Reconnaissance#hints}. */
     Optional<RowReader> hintsOf(int partition) {
         return Optional.ofNullable(replicas.get(coordinator.id().sibling(partition)))
                 .map(replica -> new InMemory(

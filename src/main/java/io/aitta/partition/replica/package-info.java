@@ -59,7 +59,7 @@
  *   <li><b>The entry is a barrier.</b> Until it is applied, the primary evaluates nothing and does not use its lease
  *       ({@code Proposer}).
  *   <li><b>No lock spans a split.</b> The primary appends the entry only while it holds no locks of the table's
- *       coordinator, whose Steps yield until then.
+ *       coordinator, whose lock requests yield until then.
  *   <li><b>A child writes no binlog before the store is flushed</b>, so a crash cannot leave it with votes but without
  *       rows.
  *   <li><b>A child without data waits</b> while an ancestor on its node may still own its slots. A split never

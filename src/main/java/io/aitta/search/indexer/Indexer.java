@@ -311,7 +311,7 @@ public class Indexer<D extends Documents> {
     /** Gives the busy indexes their turns for one slice, and returns whether any of them can continue at once. */
     private boolean work(ReplicaView view) {
         long until = clock.getAsLong() + SLICE_NANOS;
-        for (int turns = busy.size(); turns > 0 && !busy.isEmpty(); turns--) {
+        for (int left = busy.size(); left > 0 && !busy.isEmpty(); left--) {
             var index = busy.iterator().next();
             busy.remove(index);
             charging(index, () -> advance(index, view, until));

@@ -1,6 +1,6 @@
 package io.aitta.search.service;
 
-import io.aitta.search.indexer.Probation.Exits;
+import io.aitta.search.indexer.CrashLoopGuard.Exits;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

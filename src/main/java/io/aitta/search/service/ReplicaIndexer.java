@@ -6,11 +6,11 @@ import io.aitta.partition.replica.IndexFollower;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.IndexesReport;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.search.indexer.CrashLoopGuard;
 import io.aitta.search.indexer.Demand;
 import io.aitta.search.indexer.Index;
 import io.aitta.search.indexer.Indexer;
 import io.aitta.search.indexer.Indexer.Next;
-import io.aitta.search.indexer.Probation;
 import io.aitta.search.lucene.LuceneDocuments;
 import io.aitta.search.lucene.LuceneFiles;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the {@link Indexer} of one replica. Its steps never overlap. Whatever a step throws, the indexer is discarded,
- * and a new one continues from the checkpoint after a pause, as after a restart of the node. {@link Probation} handles
+ * and a new one continues from the checkpoint after a pause, as after a restart of the node. {@link CrashLoopGuard} handles
  * the failures that end the process. The other methods are thread-safe, and do not block.
  */
 final class ReplicaIndexer implements IndexFollower {
@@ -51,7 +51,7 @@ final class ReplicaIndexer implements IndexFollower {
 
     private static final Duration REPORT_INTERVAL = Duration.ofMillis(100);
 
-    private static final String SUSPENDED = "the node has exited " + Probation.MAX_EXITS
+    private static final String SUSPENDED = "the node has exited " + CrashLoopGuard.MAX_EXITS
             + " times in a row while it was indexing this table. If the node ran out of memory, drop the index that is"
             + " too large (FT.DROPINDEX), which resumes indexing. Or remove the cause, such as a large key or a small"
             + " heap, and then stop and start the node";
@@ -78,7 +78,7 @@ final class ReplicaIndexer implements IndexFollower {
     // Only the steps use the following fields.
     private final List<PendingSearch> waiting = new ArrayList<>();
     private @Nullable Indexer<LuceneDocuments> indexer;
-    private @Nullable Probation probation;
+    private @Nullable CrashLoopGuard crashLoopGuard;
     private Duration pause = Duration.ZERO;
     private long resumeNanos;
     private long suspicionNanos;
@@ -167,12 +167,12 @@ final class ReplicaIndexer implements IndexFollower {
     }
 
     private void stepUnlessSuspended(SharedSnapshot view) {
-        if (probation == null) {
+        if (crashLoopGuard == null) {
             long lastIndex =
                     replica.status().map(status -> status.lastIndex().value()).orElse(view.index());
-            probation = new Probation(exits.read(), lastIndex, replica.nowNanos());
+            crashLoopGuard = new CrashLoopGuard(exits.read(), lastIndex, replica.nowNanos());
         }
-        var guard = probation;
+        var guard = crashLoopGuard;
         guard.observe(view.index(), view.applied().getIndexesRevision());
         if (guard.isSuspended()) {
             reportSuspension();
@@ -361,7 +361,7 @@ final class ReplicaIndexer implements IndexFollower {
             } catch (RuntimeException failure) {
                 LOG.warn("The search indexes of {} were not committed, and will catch up later", replica.id(), failure);
             } finally {
-                exits.write(Probation.Exits.NONE);
+                exits.write(CrashLoopGuard.Exits.NONE);
                 closed.complete(null);
             }
         }

@@ -13,7 +13,7 @@ public final class Stemmer {
 
     private static final Map<String, Class<? extends SnowballStemmer>> CLASSES = new ConcurrentHashMap<>();
 
-    private record Known(Class<?> language, String word, String stem) {}
+    private record CachedStem(Class<?> language, String word, String stem) {}
 
     private static final int MAX_CACHED_LENGTH = 24;
 
@@ -21,7 +21,7 @@ public final class Stemmer {
      * Recent stems by the hash of their words, for all threads: at most 3 MiB. Most words of a text are frequent ones,
      * and stemming them again took a quarter of the indexer's time. Entries are immutable, so a race only loses one.
      */
-    private static final @Nullable Known[] CACHE = new Known[1 << 14];
+    private static final @Nullable CachedStem[] CACHE = new CachedStem[1 << 14];
 
     private final SnowballStemmer snowball;
 
@@ -57,7 +57,7 @@ public final class Stemmer {
                 || known.language() != snowball.getClass()
                 || !known.word().equals(word)) {
             String stem = compute(word);
-            known = new Known(snowball.getClass(), word, stem.equals(word) ? word : stem);
+            known = new CachedStem(snowball.getClass(), word, stem.equals(word) ? word : stem);
             CACHE[slot] = known;
         }
         return known.stem();

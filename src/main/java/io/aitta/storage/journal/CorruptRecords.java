@@ -23,11 +23,11 @@ final class CorruptRecords {
     private static final Logger LOG = LoggerFactory.getLogger(CorruptRecords.class);
 
     /** @param key the key of the corrupt record. It can be trusted, because it has a checksum of its own */
-    record Found(SegmentRecord.Key key, long location, CorruptDataException evidence) {}
+    record CorruptRecord(SegmentRecord.Key key, long location, CorruptDataException evidence) {}
 
-    private final List<Found> found = new ArrayList<>();
+    private final List<CorruptRecord> found = new ArrayList<>();
 
-    void add(Found record) {
+    void add(CorruptRecord record) {
         found.add(record);
     }
 
@@ -51,7 +51,7 @@ final class CorruptRecords {
      */
     List<SegmentRecord> replacements(SegmentLog log) throws IOException {
         var replacements = new ArrayList<SegmentRecord>();
-        var newestRows = new TreeMap<String, Found>();
+        var newestRows = new TreeMap<String, CorruptRecord>();
         for (var record : found) {
             var key = record.key();
             if (!log.index().isLive(key, record.location())) {
@@ -84,7 +84,7 @@ final class CorruptRecords {
         return replacements;
     }
 
-    private static List<SegmentRecord> purgeTo(Found corrupt, SegmentLog log) throws IOException {
+    private static List<SegmentRecord> purgeTo(CorruptRecord corrupt, SegmentLog log) throws IOException {
         String id = corrupt.key().persistenceId();
         long row = corrupt.key().sequenceNumber();
         var checkpoint = log.newestSnapshot(id).orElseThrow(corrupt::evidence);

@@ -116,7 +116,7 @@ final class SegmentIndex {
      * The index data of a segment that has no index file yet, from which that file will be written. A run whose events
      * were all removed stays in the list, with a count of 0.
      */
-    private record Unfiled(List<OtherRecord> records, List<OwnedRun> runs) {
+    private record PendingIndex(List<OtherRecord> records, List<OwnedRun> runs) {
         Stream<OwnedRun> liveRuns() {
             return runs.stream().filter(owned -> owned.run().count > 0);
         }
@@ -166,7 +166,7 @@ final class SegmentIndex {
 
     private final Map<String, Binlog> binlogs = new HashMap<>();
     /** The segments without an index file, by slot. */
-    private final Map<Integer, Unfiled> unfiled = new HashMap<>();
+    private final Map<Integer, PendingIndex> unfiled = new HashMap<>();
 
     private final LiveBytes liveBytes;
     private int runCount;
@@ -300,8 +300,8 @@ final class SegmentIndex {
 
     // ---- index files; only for the thread that changes the index ------------------------------------------------
 
-    private Unfiled unfiled(int slot) {
-        return unfiled.computeIfAbsent(slot, unused -> new Unfiled(new ArrayList<>(), new ArrayList<>()));
+    private PendingIndex unfiled(int slot) {
+        return unfiled.computeIfAbsent(slot, unused -> new PendingIndex(new ArrayList<>(), new ArrayList<>()));
     }
 
     /** The contents for the index file of a segment that does not have one yet. */

@@ -54,7 +54,7 @@ final class SegmentScanner {
                 long location = Location.of(number, at, content.getInt(at + 4));
                 records.accept(key, location);
                 if (isCorrupt) {
-                    corrupt.add(new CorruptRecords.Found(key, location, Segment.checksumMismatch(path, at)));
+                    corrupt.add(new CorruptRecords.CorruptRecord(key, location, Segment.checksumMismatch(path, at)));
                 }
             }
             lastFrame = length;

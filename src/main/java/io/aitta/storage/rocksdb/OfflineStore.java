@@ -65,7 +65,7 @@ public final class OfflineStore {
     /**
      * @param problemsLeftOut the number of further problems that were found but are not described in {@code problems}
      */
-    public record Found(List<Replica> replicas, List<Problem> problems, long problemsLeftOut) {}
+    public record Report(List<Replica> replicas, List<Problem> problems, long problemsLeftOut) {}
 
     private static final class Counts {
         final PartitionId partition;
@@ -110,7 +110,7 @@ public final class OfflineStore {
     }
 
     /** @throws StoreException if the store cannot be opened */
-    public static Found inspect(Path directory) {
+    public static Report inspect(Path directory) {
         RocksDbLibrary.load();
         try (var options = new Options().setMaxOpenFiles(OPEN_FILES);
                 var db = RocksDB.openReadOnly(options, directory.toString())) {
@@ -150,7 +150,7 @@ public final class OfflineStore {
         }
     }
 
-    private Found inspect() {
+    private Report inspect() {
         byte[] last = {};
         try (RocksIterator rows = db.newIterator(reading)) {
             for (rows.seekToFirst(); rows.isValid(); rows.next()) {
@@ -188,7 +188,7 @@ public final class OfflineStore {
                     found.kinds[RowLayout.EXPIRY],
                     found.bytes));
         }
-        return new Found(replicas, List.copyOf(problems), problemsLeftOut);
+        return new Report(replicas, List.copyOf(problems), problemsLeftOut);
     }
 
     private void problem(Object partition, String row, String what) {

@@ -28,7 +28,7 @@ public final class DowningRule {
     private static final long ALIVE_MILLIS = 15_000;
 
     /** What the replication connection says about a member that Pekko cannot reach. */
-    public enum Sign {
+    public enum Liveness {
         EXITED,
         SILENT,
         ALIVE
@@ -42,11 +42,12 @@ public final class DowningRule {
      *     cannot run, until it is removed
      * @return the reason to log; empty if the member stays
      */
-    public static Optional<String> reasonToRemove(Sign sign, long millis, boolean isBlocking, long removeAfterMillis) {
-        if (sign == Sign.EXITED && millis >= EXITED_MILLIS) {
+    public static Optional<String> reasonToRemove(
+            Liveness sign, long millis, boolean isBlocking, long removeAfterMillis) {
+        if (sign == Liveness.EXITED && millis >= EXITED_MILLIS) {
             return Optional.of("its process has exited");
         }
-        if (isBlocking && millis >= (sign == Sign.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
+        if (isBlocking && millis >= (sign == Liveness.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
             return Optional.of("it is unreachable, and an admin command or a joining or leaving node waits for it");
         }
         return millis >= removeAfterMillis

@@ -31,7 +31,7 @@ import java.util.Set;
  *       ({@link RegionFence}).
  * </ul>
  *
- * <p>Each event comes with the node's current {@link Situation}, and returns actions, which the node must carry out in
+ * <p>Each event comes with the node's current {@link JoinerView}, and returns actions, which the node must carry out in
  * order. The same events give the same actions, so a simulator can run this class in virtual time. Times are
  * nanoseconds. Not thread-safe.
  */
@@ -130,7 +130,7 @@ public final class Joiner {
     /**
      * @param known the cluster that the node remembers
      * @param topology the topology in the data directory; {@link Topology#EMPTY} if there is none
-     * @param now see {@link Situation#now}; earlier than the time of the first event
+     * @param now see {@link JoinerView#now}; earlier than the time of the first event
      */
     public Joiner(Settings settings, Optional<KnownCluster> known, Topology topology, long now) {
         this.settings = settings;
@@ -138,7 +138,7 @@ public final class Joiner {
         // Without a stored topology, only the members of _meta are known.
         Set<NodeId> nodes = topology.epoch().equals(Epoch.ZERO)
                 ? known.map(cluster -> Set.copyOf(cluster.metaMembers())).orElse(Set.of())
-                : Situation.nodesOf(topology);
+                : JoinerView.nodesOf(topology);
         election = new SeedElection(
                 settings.node(),
                 settings.address(),
@@ -161,13 +161,13 @@ public final class Joiner {
     // ---- events -------------------------------------------------------------------------------------------------
 
     /** Call this at once, and then every {@link #TICK}. */
-    public List<JoinerAction> tick(Situation situation) {
+    public List<JoinerAction> tick(JoinerView situation) {
         advance(situation);
         return takeActions();
     }
 
     /** Handles a greeting from another node. */
-    public List<JoinerAction> greeted(JoinerGreeting greeting, Situation situation) {
+    public List<JoinerAction> greeted(JoinerGreeting greeting, JoinerView situation) {
         boolean isOutside = (state == State.SEARCHING || state == State.JOINING)
                 && !situation.members().hasSelf();
         var problem = isOutside ? greeting.versionProblem(remembered, situation.topology()) : Optional.<String>empty();
@@ -185,7 +185,7 @@ public final class Joiner {
      *
      * @param cannotReachUs whether this node listens on a loopback address, and the probed node does not
      */
-    public List<JoinerAction> probed(String address, Port port, boolean cannotReachUs, Situation situation) {
+    public List<JoinerAction> probed(String address, Port port, boolean cannotReachUs, JoinerView situation) {
         endProbe(address);
         if (!state.isFinal() && cannotReachUs && settings.seeds().contains(address)) {
             // The same check at startup missed this seed, because its name did not resolve yet.
@@ -220,7 +220,7 @@ public final class Joiner {
 
     // ---- greetings ----------------------------------------------------------------------------------------------
 
-    private void respond(JoinerGreeting greeting, Situation situation) {
+    private void respond(JoinerGreeting greeting, JoinerView situation) {
         Announcement other = greeting.announcement();
         var succession = new Succession(situation.topology());
         boolean isOfFormerCluster = succession.hasReplaced(other.cluster());
@@ -236,7 +236,7 @@ public final class Joiner {
         }
     }
 
-    private void actOn(JoinerGreeting greeting, Situation situation) {
+    private void actOn(JoinerGreeting greeting, JoinerView situation) {
         Announcement other = greeting.announcement();
         String cluster = clusterId(situation);
         if (!state.isFinal() && greeting.formerClusters().contains(cluster)) {
@@ -266,7 +266,7 @@ public final class Joiner {
 
     // ---- the states ---------------------------------------------------------------------------------------------
 
-    private void advance(Situation situation) {
+    private void advance(JoinerView situation) {
         if (state.isFinal()) {
             return;
         }
@@ -288,7 +288,7 @@ public final class Joiner {
         }
     }
 
-    private void reviewFence(Situation situation) {
+    private void reviewFence(JoinerView situation) {
         var why = fence.review(situation.topology(), situation.now());
         if (!why.equals(whyFenced)) {
             whyFenced = why;
@@ -296,7 +296,7 @@ public final class Joiner {
         }
     }
 
-    private void search(Situation situation) {
+    private void search(JoinerView situation) {
         long now = situation.now();
         if (state == State.JOINING && now - joiningSince > JOIN_TIMEOUT) {
             enter(State.SEARCHING);
@@ -310,7 +310,7 @@ public final class Joiner {
         }
     }
 
-    private void carryOut(Step step, Situation situation) {
+    private void carryOut(Step step, JoinerView situation) {
         if (step instanceof Step.Wait wait) {
             actions.add(new JoinerAction.ReportWait(wait.why()));
         } else if (step instanceof Step.Begin) {
@@ -326,7 +326,7 @@ public final class Joiner {
         }
     }
 
-    private void begin(Situation situation) {
+    private void begin(JoinerView situation) {
         var reasonNotTo = situation.calls().reasonNotToBegin();
         if (reasonNotTo.isPresent()) {
             actions.add(new JoinerAction.ReportWait(reasonNotTo.get()));
@@ -347,7 +347,7 @@ public final class Joiner {
     }
 
     /** A member looks for other parts of its own cluster, and for nodes of the clusters that its own has replaced. */
-    private void lookForOtherClusters(Situation situation) {
+    private void lookForOtherClusters(JoinerView situation) {
         if (state != State.MEMBER) {
             enter(State.MEMBER);
             actions.add(new JoinerAction.SlowDown());
@@ -382,7 +382,7 @@ public final class Joiner {
 
     // ---- between nodes ------------------------------------------------------------------------------------------
 
-    private void askAll(Situation situation) {
+    private void askAll(JoinerView situation) {
         long now = situation.now();
         askedAt = now;
         askedWithVote = election.vote();
@@ -418,7 +418,7 @@ public final class Joiner {
     }
 
     /** Sends a greeting that is not a response. */
-    private void greet(String address, boolean request, long sentAt, Situation situation) {
+    private void greet(String address, boolean request, long sentAt, JoinerView situation) {
         // Do not tell a survivor of a failover yet that its cluster was replaced, because it would stop. When it
         // responds, respond() sends it the new topology first.
         List<String> formerClusters = mayBeSurvivor(address, situation)
@@ -427,7 +427,7 @@ public final class Joiner {
         send(address, request, formerClusters, sentAt, situation);
     }
 
-    private void send(String address, boolean request, List<String> formerClusters, long sentAt, Situation situation) {
+    private void send(String address, boolean request, List<String> formerClusters, long sentAt, JoinerView situation) {
         announcementFor(address, sentAt, situation)
                 .map(announcement -> new JoinerGreeting(
                         announcement,
@@ -442,7 +442,7 @@ public final class Joiner {
     }
 
     /** Empty if this node must stay silent. */
-    private Optional<Announcement> announcementFor(String address, long sentAt, Situation situation) {
+    private Optional<Announcement> announcementFor(String address, long sentAt, JoinerView situation) {
         var members = situation.members();
         if (situation.isRemoved()) {
             // The stale member list of a removed node is larger than the real one, so starting nodes would prefer it.
@@ -458,18 +458,18 @@ public final class Joiner {
         return isLeaving ? Optional.empty() : Optional.of(election.announcementFor(address, sentAt));
     }
 
-    private String clusterId(Situation situation) {
+    private String clusterId(JoinerView situation) {
         String known = situation.topology().clusterId();
         return known.isEmpty() ? remembered : known;
     }
 
-    private boolean mayBeSurvivor(String address, Situation situation) {
+    private boolean mayBeSurvivor(String address, JoinerView situation) {
         return new Succession(situation.topology())
                 .survivorAddresses(settings.lastSeen())
                 .contains(address);
     }
 
-    private Set<String> formerAddresses(Situation situation) {
+    private Set<String> formerAddresses(JoinerView situation) {
         return new Succession(situation.topology()).formerAddresses(settings.lastSeen(), situation.members());
     }
 

@@ -13,7 +13,7 @@ import java.util.Optional;
  * @param replicationPort the sender's replication port
  * @param clusterVersion the cluster version that the sender knows; 0 if it knows none
  * @param maxVersion the highest cluster version that the sender's release supports
- * @param hasData see {@link Situation#hasData}
+ * @param hasData see {@link JoinerView#hasData}
  * @param formerClusters see {@link Topology#formerClusterIds}
  * @param abstains whether the sender does not vouch for its cluster ({@link RegionFence})
  */

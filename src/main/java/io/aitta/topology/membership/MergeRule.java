@@ -17,7 +17,7 @@ final class MergeRule {
      *
      * @param cluster the id of the member's cluster; empty if it is not bootstrapped yet
      */
-    static boolean mustJoin(Announcement other, String cluster, Situation situation) {
+    static boolean mustJoin(Announcement other, String cluster, JoinerView situation) {
         var members = situation.members();
         return isElsewhere(other, cluster, members)
                 && !situation.hasMajority()
@@ -49,11 +49,11 @@ final class MergeRule {
      * it has more members. That is so if this side has the quorum, the other side still lists members of this side, and
      * the cluster has distant nodes ({@link Regions#distantNodes}), which do not count for a quorum.
      */
-    private static boolean isRemovedByThisSide(Announcement other, Situation situation) {
+    private static boolean isRemovedByThisSide(Announcement other, JoinerView situation) {
         var topology = situation.topology();
         var here = situation.members().nodes();
         return !new Regions(topology).distantNodes().isEmpty()
                 && other.members() + here.size() > topology.nodes().size()
-                && DowningRule.hasQuorum(here, Situation.nodesOf(topology), topology);
+                && DowningRule.hasQuorum(here, JoinerView.nodesOf(topology), topology);
     }
 }

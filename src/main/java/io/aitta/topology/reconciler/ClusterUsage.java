@@ -3,8 +3,8 @@ package io.aitta.topology.reconciler;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.topology.Halving;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.balancer.DiskCapacity;
 import java.util.Map;
 import java.util.Optional;
@@ -42,7 +42,7 @@ public record ClusterUsage(
      */
     public double crossingIfSplit(PartitionUsage partition) {
         double ofTable = straddling.getOrDefault(partition.partition(), 0.0);
-        return Math.min(1, ofTable * KeyHash.BUCKETS / Halving.buckets(partition.slots()));
+        return Math.min(1, ofTable * KeyHash.BUCKETS / SplitPoints.buckets(partition.slots()));
     }
 
     /** For a cluster without search indexes. */

@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class MoveBacklog {
     /** The maximum number of consecutive plans when nothing but the preferred primaries changes between them. */
-    private static final int MAX_ROUNDS = 3;
+    private static final int MAX_PASSES = 3;
 
     private final BiFunction<Topology, Planner.Conditions, Planner.Plan> planner;
     private final Reconciler.Settings settings;
@@ -66,7 +66,7 @@ final class MoveBacklog {
     private Planner.Plan plan = new Planner.Plan(List.of(), List.of(), Collections.emptySortedSet());
     private List<PlannedMove> waiting = new ArrayList<>();
     private boolean arePreferencesGiven = true;
-    private int preferenceRounds;
+    private int preferencePasses;
 
     MoveBacklog(BiFunction<Topology, Planner.Conditions, Planner.Plan> planner, Reconciler.Settings settings) {
         this.planner = planner;
@@ -95,9 +95,9 @@ final class MoveBacklog {
         // moves do not delay those of other partitions.
         boolean isExhausted =
                 waiting.stream().noneMatch(planned -> canBegin(planned, topology, times) && budget.fits(planned))
-                        && (isNew || arePreferencesGiven && preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
+                        && (isNew || arePreferencesGiven && preferencePasses > 0 && preferencePasses < MAX_PASSES);
         if (!present.equals(planInputs) || isExhausted) {
-            preferenceRounds = isNew ? 0 : preferenceRounds;
+            preferencePasses = isNew ? 0 : preferencePasses;
             planInputs = present;
             plannedAt = progress(topology);
             replan(now);
@@ -170,7 +170,7 @@ final class MoveBacklog {
             return List.of();
         }
         arePreferencesGiven = true;
-        preferenceRounds = plan.preferences().isEmpty() ? 0 : preferenceRounds + 1;
+        preferencePasses = plan.preferences().isEmpty() ? 0 : preferencePasses + 1;
         return plan.preferences().stream()
                 .filter(wanted -> topology.partition(wanted.partition())
                         .filter(held -> !held.preferredPrimary().equals(wanted.primary())

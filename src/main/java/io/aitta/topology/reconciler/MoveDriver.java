@@ -33,7 +33,7 @@ final class MoveDriver {
      * A move, and the topology epoch in which it was first seen in its current state. A report from a node that knew
      * only an older epoch is ignored.
      */
-    private record Seen(Move move, Epoch epoch) {}
+    private record ObservedMove(Move move, Epoch epoch) {}
 
     /**
      * A learner that has installed its snapshot but still lags.
@@ -43,7 +43,7 @@ final class MoveDriver {
      */
     private record Lag(long sinceNanos, LogIndex match, long progressNanos) {}
 
-    private final Map<Long, Seen> seen = new HashMap<>();
+    private final Map<Long, ObservedMove> seen = new HashMap<>();
     private final Map<Long, Lag> lags = new HashMap<>();
     /** By move id: the reason why this orchestrator has cancelled the move. */
     private final Map<Long, String> cancelReasons = new HashMap<>();
@@ -87,11 +87,11 @@ final class MoveDriver {
     }
 
     private void drive(Move move, PartitionInfo partition, ReconcileContext now) {
-        Seen present = seen.compute(
+        ObservedMove present = seen.compute(
                 move.id(),
                 (id, last) -> last != null && last.move.equals(move)
                         ? last
-                        : new Seen(move, now.topology().epoch()));
+                        : new ObservedMove(move, now.topology().epoch()));
         PartitionReport latest = now.report(move.partition());
         // Take no steps during a forced recovery, which would undo any membership change.
         PartitionReport report =

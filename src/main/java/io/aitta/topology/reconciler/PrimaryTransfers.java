@@ -33,7 +33,7 @@ final class PrimaryTransfers {
     private static final Backoff BACKOFF_NANOS = new Backoff(5_000_000_000L, 320_000_000_000L);
 
     /** @param isUrgent whether the current primary's node is being drained */
-    private record Wanted(PartitionInfo partition, NodeId target, boolean isUrgent) {}
+    private record DesiredTransfer(PartitionInfo partition, NodeId target, boolean isUrgent) {}
 
     private record Attempt(NodeId target, long sinceNanos) {}
 
@@ -63,7 +63,7 @@ final class PrimaryTransfers {
 
     void decide(ReconcileContext now) {
         nextAt = Long.MAX_VALUE;
-        Map<PartitionId, Wanted> wanted = wanted(now);
+        Map<PartitionId, DesiredTransfer> wanted = wanted(now);
         inProgress.keySet().retainAll(wanted.keySet());
         paused.keySet().removeIf(partition -> !wanted.containsKey(partition));
         abortStale(wanted, now.nowNanos());
@@ -76,7 +76,7 @@ final class PrimaryTransfers {
         });
     }
 
-    private static boolean isDone(Wanted wanted, ReconcileContext now) {
+    private static boolean isDone(DesiredTransfer wanted, ReconcileContext now) {
         PartitionReport report = now.report(wanted.partition.id());
         return report != null && report.primary().equals(wanted.target);
     }
@@ -90,7 +90,7 @@ final class PrimaryTransfers {
                 && MoveSteps.canTakeOver(target, report);
     }
 
-    private void abortStale(Map<PartitionId, Wanted> wanted, long now) {
+    private void abortStale(Map<PartitionId, DesiredTransfer> wanted, long now) {
         inProgress.entrySet().removeIf(entry -> {
             Attempt attempt = entry.getValue();
             boolean isOther = !attempt.target.equals(requireNonNull(wanted.get(entry.getKey())).target);
@@ -105,10 +105,10 @@ final class PrimaryTransfers {
         });
     }
 
-    private void begin(Map<PartitionId, Wanted> wanted, ReconcileContext context) {
+    private void begin(Map<PartitionId, DesiredTransfer> wanted, ReconcileContext context) {
         long now = context.nowNanos();
-        var ready = new ArrayList<Wanted>();
-        for (Wanted candidate : wanted.values()) {
+        var ready = new ArrayList<DesiredTransfer>();
+        for (DesiredTransfer candidate : wanted.values()) {
             Pause pause = paused.get(candidate.partition.id());
             if (pause != null && pause.target.equals(candidate.target) && now < pause.untilNanos) {
                 nextAt = Math.min(nextAt, pause.untilNanos);
@@ -123,14 +123,14 @@ final class PrimaryTransfers {
                 .filter(partition -> !isDone(requireNonNull(wanted.get(partition)), context))
                 .count();
         int capacity = Math.max(0, settings.maxTransfers() - unfinished);
-        for (Wanted candidate : ready.subList(0, Math.min(capacity, ready.size()))) {
+        for (DesiredTransfer candidate : ready.subList(0, Math.min(capacity, ready.size()))) {
             inProgress.put(candidate.partition.id(), new Attempt(candidate.target, now));
         }
     }
 
-    private Map<PartitionId, Wanted> wanted(ReconcileContext now) {
+    private Map<PartitionId, DesiredTransfer> wanted(ReconcileContext now) {
         Map<PartitionId, Move> moves = now.topology().moves().byPartition();
-        var all = new LinkedHashMap<PartitionId, Wanted>();
+        var all = new LinkedHashMap<PartitionId, DesiredTransfer>();
         for (PartitionInfo partition : now.topology().partitions()) {
             Optional<NodeId> primary = partition.primary().map(Primary::node).filter(now.times()::isUp);
             if (primary.isPresent()
@@ -143,7 +143,7 @@ final class PrimaryTransfers {
         return all;
     }
 
-    private Optional<Wanted> target(
+    private Optional<DesiredTransfer> target(
             PartitionInfo partition, NodeId primary, @Nullable Move move, ReconcileContext now) {
         boolean isUrgent = isLeaving(now.topology(), primary);
         var indexes = now.indexes();
@@ -165,7 +165,7 @@ final class PrimaryTransfers {
             nextAt = Math.min(nextAt, now.nowNanos() + left);
             return Optional.empty();
         }
-        return best.map(target -> new Wanted(partition, target, isUrgent));
+        return best.map(target -> new DesiredTransfer(partition, target, isUrgent));
     }
 
     /**

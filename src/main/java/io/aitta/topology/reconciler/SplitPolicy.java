@@ -5,9 +5,9 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.topology.Halving;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.PlannedSplit;
@@ -98,12 +98,12 @@ public final class SplitPolicy {
      */
     private static List<PlannedSplit> widest(List<PartitionInfo> partitions, int goal, String reason) {
         var next = partitions.stream()
-                .sorted(Comparator.comparing(PartitionInfo::slots, Halving.WIDEST_FIRST))
+                .sorted(Comparator.comparing(PartitionInfo::slots, SplitPoints.WIDEST_FIRST))
                 .limit(goal - partitions.size())
                 .toList();
-        int width = Halving.buckets(next.get(0).slots());
+        int width = SplitPoints.buckets(next.get(0).slots());
         return next.stream()
-                .filter(partition -> Halving.buckets(partition.slots()) == width)
+                .filter(partition -> SplitPoints.buckets(partition.slots()) == width)
                 .map(partition -> new PlannedSplit(partition.id(), goal, reason))
                 .toList();
     }

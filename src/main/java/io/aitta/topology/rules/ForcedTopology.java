@@ -13,7 +13,6 @@ import io.aitta.proto.v1.Node;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
-import io.aitta.topology.Halving;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
@@ -22,6 +21,7 @@ import io.aitta.topology.Primary;
 import io.aitta.topology.Regions;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyBuilder;
@@ -369,9 +369,10 @@ public record ForcedTopology(Topology topology, Map<PartitionId, Source> sources
         // split off.
         return Optional.of(partitions.stream()
                 .map(PartitionInfo::slots)
-                .filter(range -> Halving.buckets(range) > 1 && later.stream().noneMatch(range::overlaps))
-                .min(Halving.WIDEST_FIRST)
-                .map(range -> Halving.upperHalf(range).first())
+                .filter(range ->
+                        SplitPoints.buckets(range) > 1 && later.stream().noneMatch(range::overlaps))
+                .min(SplitPoints.WIDEST_FIRST)
+                .map(range -> SplitPoints.upperHalf(range).first())
                 .or(() -> IntStream.range(0, KeyHash.BUCKETS)
                         .mapToObj(bucket -> bucket * KeyHash.SLOTS_PER_BUCKET)
                         .filter(slot -> !starts.contains(slot))

@@ -118,7 +118,7 @@ public final class RdbImport {
         }
 
         @Override
-        public void key(int database, ByteString key, long expiresAtMillis, Rdb.Unread value) {
+        public void key(int database, ByteString key, long expiresAtMillis, Rdb.StreamedValue value) {
             var keys = tableOf(database).keys;
             var rows = new RowSplitter(key, value.type(), OptionalLong.empty(), row -> add(keys, row, expiresAtMillis));
             value.elements().forEach(rows::add);

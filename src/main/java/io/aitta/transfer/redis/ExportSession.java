@@ -14,15 +14,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** The course of an export until it ends or fails: the copy, the rounds of changes, and the comparison. */
+/** The course of an export until it ends or fails: the copy, the passes of changes, and the comparison. */
 final class ExportSession implements Closeable {
     /**
-     * The minimum time from the start of one round to the next. Each round reads every partition once, even an idle
+     * The minimum time from the start of one pass to the next. Each pass reads every partition once, even an idle
      * partition.
      */
-    private static final Duration MIN_ROUND = Duration.ofMillis(100);
+    private static final Duration MIN_PASS = Duration.ofMillis(100);
 
-    private static final Duration COMPARING_BETWEEN_ROUNDS = Duration.ofSeconds(1);
+    private static final Duration COMPARING_BETWEEN_PASSES = Duration.ofSeconds(1);
 
     /** How long no client must have written to the table before {@code --finish} ends the export. */
     private static final Duration QUIET = Duration.ofSeconds(1);
@@ -44,8 +44,8 @@ final class ExportSession implements Closeable {
     private final TableFollower follower;
     private final SnapshotCopier copier;
 
-    /** The {@link Host#nanos} at which the last round began. */
-    private long roundNanos;
+    /** The {@link Host#nanos} at which the last pass began. */
+    private long passNanos;
 
     ExportSession(ExportedTable table, RedisCopy copy, ExportProgress progress) {
         this.table = table;
@@ -81,12 +81,12 @@ final class ExportSession implements Closeable {
         return copy.state().follows() || follower.hasSeenTurns();
     }
 
-    /** Runs rounds until the export is complete. A new connection may lead to another server, so it compares again. */
+    /** Runs passes until the export is complete. A new connection may lead to another server, so it compares again. */
     private void follow(Mode mode, Check check) throws IOException {
         boolean mustCompare = check == Check.REPAIR || check == Check.COMPARE && mode == Mode.FINISH;
         String lastStamp = copy.state().intactOn();
         while (true) {
-            boolean hasAll = round(mode == Mode.FINISH ? "  waiting for the writers to stop" : "");
+            boolean hasAll = pass(mode == Mode.FINISH ? "  waiting for the writers to stop" : "");
             String stamp = redis.checkServer();
             if (!mustCompare && mode != Mode.COPY && !stamp.equals(lastStamp)) {
                 progress.listener.warn(
@@ -103,7 +103,7 @@ final class ExportSession implements Closeable {
                     progress.listener.warn(
                             found.describe() + (found.different() == 0 ? "" : "; they are copied again"));
                 }
-            } else if (hasAll && (mode == Mode.COPY || roundNanos - changes.writtenNanos() >= QUIET.toNanos())) {
+            } else if (hasAll && (mode == Mode.COPY || passNanos - changes.writtenNanos() >= QUIET.toNanos())) {
                 if (!mustCompare && stamp.equals(copy.state().intactOn())) {
                     copy.release();
                     return;
@@ -113,7 +113,7 @@ final class ExportSession implements Closeable {
                     copy.commit(copy.state().withIntactOn(stamp));
                 }
             }
-            awaitNextRound();
+            awaitNextPass();
         }
     }
 
@@ -123,8 +123,8 @@ final class ExportSession implements Closeable {
      * @param note is added to the progress line
      * @return whether no key is outdated
      */
-    private boolean round(String note) throws IOException {
-        roundNanos = progress.host.nanos();
+    private boolean pass(String note) throws IOException {
+        passNanos = progress.host.nanos();
         long rowsBefore = copy.state().rows();
         copier.copyOutdatedKeys();
         if (!needsChanges() && copy.state().positions().size() > 1) {
@@ -135,10 +135,10 @@ final class ExportSession implements Closeable {
         if (needsChanges()) {
             follower.catchUp();
         }
-        copy.endRound();
+        copy.endPass();
         long outdated = redis.outdatedCount();
         redis.checkState();
-        progress.reached(roundNanos);
+        progress.reached(passNanos);
         boolean hasWritten = copy.state().rows() != rowsBefore;
         if (hasWritten) {
             progress.resetRetries();
@@ -153,8 +153,8 @@ final class ExportSession implements Closeable {
         return outdated == 0;
     }
 
-    private void awaitNextRound() {
-        progress.pause(MIN_ROUND.minusNanos(progress.host.nanos() - roundNanos));
+    private void awaitNextPass() {
+        progress.pause(MIN_PASS.minusNanos(progress.host.nanos() - passNanos));
     }
 
     private Verdict verify(Mode mode, Check check) throws IOException {
@@ -203,15 +203,15 @@ final class ExportSession implements Closeable {
         public void compared(long count) throws IOException {
             progress.checkStopped();
             keys = count;
-            if (progress.host.nanos() - followedNanos >= COMPARING_BETWEEN_ROUNDS.toNanos()) {
+            if (progress.host.nanos() - followedNanos >= COMPARING_BETWEEN_PASSES.toNanos()) {
                 awaitFollower();
             }
         }
 
         @Override
         public void awaitFollower() throws IOException {
-            awaitNextRound();
-            round(String.format(Locale.ROOT, "  %,d keys compared", keys));
+            awaitNextPass();
+            pass(String.format(Locale.ROOT, "  %,d keys compared", keys));
             followedNanos = progress.host.nanos();
         }
 

@@ -31,7 +31,7 @@ import java.util.function.Consumer;
  * A table that follows a database of Redis, and the writes that are waiting to be sent to it. Each partition stores its
  * position in the stream of each source, that is, of each Redis primary ({@link ReplayCommand}). Positions are
  * replication offsets, or negative for the import's own writes. The partitions themselves report which slots they own,
- * so a split is handled without reading the topology. A round in which a write has keys in several partitions goes to
+ * so a split is handled without reading the topology. A pass in which a write has keys in several partitions goes to
  * the table's coordinator as a whole, so that no reader sees a part of that write. Not thread-safe.
  */
 final class FollowedTable {
@@ -287,7 +287,7 @@ final class FollowedTable {
     private void send(WriteWindow<RedisReply> window, int source, SlotRange range, List<Write> writes) {
         if (within(range).size() > 1 && writes.stream().anyMatch(this::crossesPartitions) && rules.isAtomic(source)) {
             if (writes.size() > MAX_WRITES_ACROSS) {
-                sendInTurn(source, range, Lists.partition(writes, MAX_WRITES_ACROSS));
+                sendSequentially(source, range, Lists.partition(writes, MAX_WRITES_ACROSS));
             } else {
                 sendAcross(window, source, range, writes);
             }
@@ -370,7 +370,7 @@ final class FollowedTable {
                 throw lost();
             } else if (failure == null && reply.getInteger() == ReplayCommand.OTHER_SLOTS) {
                 forEachPartition(slots, slot -> {});
-                sendInTurn(source, slots, List.of(writes));
+                sendSequentially(source, slots, List.of(writes));
             } else if (failure == null) {
                 long last = writes.get(writes.size() - 1).position;
                 within(slots).forEach(partition -> partition.confirmed.merge(source, last, Math::max));
@@ -382,13 +382,13 @@ final class FollowedTable {
                 // Bisect to find the write that is at fault. If the writes only exceed a limit together, the halves
                 // succeed.
                 int half = writes.size() / 2;
-                sendInTurn(source, slots, List.of(writes.subList(0, half), writes.subList(half, writes.size())));
+                sendSequentially(source, slots, List.of(writes.subList(0, half), writes.subList(half, writes.size())));
             }
         });
     }
 
     /** Sends each batch when the one before has been applied. */
-    private void sendInTurn(int source, SlotRange slots, List<List<Write>> batches) {
+    private void sendSequentially(int source, SlotRange slots, List<List<Write>> batches) {
         var window = new WriteWindow<RedisReply>(1, Pump.TRIES);
         for (var batch : batches) {
             send(window, source, slots, batch);

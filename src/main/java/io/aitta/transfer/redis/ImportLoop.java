@@ -75,8 +75,8 @@ final class ImportLoop {
         connectFirstTime();
         state.confirmAll();
         while (true) {
-            readRound();
-            state.nextRound();
+            readPass();
+            state.nextPass();
             state.saveIfChanged(isStopped.getAsBoolean());
             measureLag();
             target.followed(state.appliedChanges(), describe());
@@ -130,7 +130,7 @@ final class ImportLoop {
         shards.survey();
     }
 
-    private void readRound() throws IOException {
+    private void readPass() throws IOException {
         boolean isIdle = state.primaries.stream().allMatch(primary -> primary.applied.equals(primary.read));
         if (state.primaries.isEmpty()) {
             host.sleep(IDLE_MILLIS);
@@ -152,11 +152,11 @@ final class ImportLoop {
     }
 
     /**
-     * Reads the transactions that have arrived from a primary, up to one round's worth. Returns whether there were any.
+     * Reads the transactions that have arrived from a primary, up to one pass's worth. Returns whether there were any.
      */
     private boolean read(FollowedPrimary primary, ReplicationLink link, long waitMillis) throws IOException {
         long start = link.offset();
-        while (link.offset() - start < ImportState.ROUND_BYTES
+        while (link.offset() - start < ImportState.PASS_BYTES
                 && link.awaitCommand(link.offset() == start ? waitMillis : 0)) {
             state.readTransaction(primary);
         }

@@ -40,7 +40,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The streams and tables of a live import, and its progress file. Changes move in rounds: one operation for each primary
+ * The streams and tables of a live import, and its progress file. Changes move in passes: one operation for each primary
  * and partition is in flight, while the next ones are collected. Not thread-safe.
  *
  * <p>The progress file may be behind the tables, which skip the changes that they have applied already. That suffices
@@ -54,8 +54,8 @@ import org.jspecify.annotations.Nullable;
 final class ImportState implements Closeable {
     static final int MAX_OPERATIONS_AT_ONCE = 256;
 
-    /** The approximate number of bytes that one round reads from each primary. */
-    static final int ROUND_BYTES = 256 << 10;
+    /** The approximate number of bytes that one pass reads from each primary. */
+    static final int PASS_BYTES = 256 << 10;
 
     /** This allows 69 billion rows in one generation, and 134 million generations. */
     private static final int COUNTER_BITS = 36;
@@ -436,7 +436,7 @@ final class ImportState implements Closeable {
 
     // ---- writes -------------------------------------------------------------------------------------------------
 
-    /** Reads the next transaction of a connected primary, and adds it to the next round. */
+    /** Reads the next transaction of a connected primary, and adds it to the next pass. */
     void readTransaction(FollowedPrimary primary) throws IOException {
         var link = requireNonNull(primary.link());
         var transaction = RedisTransaction.read(link, address, tables.keySet(), primary.read.database());
@@ -476,13 +476,13 @@ final class ImportState implements Closeable {
         return keys.isEmpty() ? 0 : KeyHash.slotOf(keys.get(0).toByteArray());
     }
 
-    /** Adds commands that are from no stream to the next round. They must be drained before the plan changes. */
+    /** Adds commands that are from no stream to the next pass. They must be drained before the plan changes. */
     void addOwn(int database, List<Command> commands) {
         var table = table(database);
         table.add(ownSource, new Write(nextOwnPosition(), commands));
     }
 
-    /** Adds a row of a snapshot to the next round: see {@link Snapshots.Sink}. */
+    /** Adds a row of a snapshot to the next pass: see {@link Snapshots.Sink}. */
     void addRow(Coverage.Key key, Row row, long expiresAtMillis) {
         var write = new Command(
                 key.slot(),
@@ -501,10 +501,10 @@ final class ImportState implements Closeable {
     }
 
     /**
-     * Waits for the round in flight, and sends the next one. The generation is checked in between. So a replaced process
+     * Waits for the pass in flight, and sends the next one. The generation is checked in between. So a replaced process
      * sends only changes that Redis had made before the replacement, which {@link #confirmAll} makes harmless.
      */
-    void nextRound() {
+    void nextPass() {
         window.settle();
         primaries.forEach(primary -> primary.applied = primary.sent);
         for (var table : tables.values()) {
@@ -516,10 +516,10 @@ final class ImportState implements Closeable {
         primaries.forEach(primary -> primary.sent = primary.read);
     }
 
-    /** Applies all commands that have been read: one round sends them, and the next one waits for them. */
+    /** Applies all commands that have been read: one pass sends them, and the next one waits for them. */
     void drain() {
-        nextRound();
-        nextRound();
+        nextPass();
+        nextPass();
     }
 
     /**

@@ -98,7 +98,7 @@ public final class LiveImport {
         this.skipsFailures = skipsFailures;
     }
 
-    /** Stops after the current round. */
+    /** Stops after the current pass. */
     public void stop() {
         stopped = true;
     }

@@ -21,7 +21,7 @@ final class RedisCopy {
     /** The indexes of lists, as of the positions in {@link #state}, or as of {@link #copiedAt}. */
     final ListIndexes lists = new ListIndexes();
 
-    /** The outdated keys that were copied before the current round, with the log index of the copy. */
+    /** The outdated keys that were copied before the current pass, with the log index of the copy. */
     private final Map<ByteString, Long> copiedAt = new HashMap<>();
 
     private final ExportProgress progress;
@@ -108,8 +108,8 @@ final class RedisCopy {
         return change.getIndex() <= copiedAt.getOrDefault(key, 0L);
     }
 
-    /** Ends a round. The positions have passed the new copies of outdated keys, so these keys are up to date. */
-    void endRound() throws IOException {
+    /** Ends a pass. The positions have passed the new copies of outdated keys, so these keys are up to date. */
+    void endPass() throws IOException {
         redis.markUpToDate(copiedAt.keySet());
         copiedAt.clear();
     }

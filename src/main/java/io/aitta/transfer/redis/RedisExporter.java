@@ -14,12 +14,12 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * Copies a table into a database of Redis, and keeps it up to date. Each partition is copied from one snapshot. Then, in
- * rounds, the entries of its binlog after that snapshot are translated into commands ({@link RedisEdits}).
+ * passes, the entries of its binlog after that snapshot are translated into commands ({@link RedisEdits}).
  * {@link TableFollower} keeps transactions across partitions whole.
  *
  * <p>A key becomes <em>outdated</em> if one of its changes cannot be translated into a command, or if Redis has expired
  * the key before a change that extends its time to live. Such a key is copied again, as of a later log index, and the
- * next round leaves out its changes up to that index. Only after that round does the key count as up to date. So all
+ * next pass leaves out its changes up to that index. Only after that pass does the key count as up to date. So all
  * state that must survive a failure is in Redis ({@link RedisDatabase}), and after any failure the exporter connects
  * again and continues from that state.
  *

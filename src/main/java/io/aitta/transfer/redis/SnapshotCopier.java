@@ -29,7 +29,7 @@ import java.util.stream.Collectors;
 
 /** Writes snapshots of whole partitions, and of outdated keys, to a {@link RedisCopy}. */
 final class SnapshotCopier implements Closeable {
-    private static final int OUTDATED_KEYS_PER_ROUND = 4_096;
+    private static final int OUTDATED_KEYS_PER_PASS = 4_096;
 
     private static final int KEYS_READ_AT_ONCE = 16;
 
@@ -78,7 +78,7 @@ final class SnapshotCopier implements Closeable {
     }
 
     void copyOutdatedKeys() throws IOException {
-        var keys = redis.outdatedKeys(OUTDATED_KEYS_PER_ROUND);
+        var keys = redis.outdatedKeys(OUTDATED_KEYS_PER_PASS);
         if (keys.isEmpty()) {
             return;
         }
@@ -118,13 +118,13 @@ final class SnapshotCopier implements Closeable {
             end = receiveSnapshot(stream);
         } catch (AittaException e) {
             if (hasWaited && e.reason() == ErrorReason.SCAN_EXPIRED) {
-                // The key stays outdated until a later round.
+                // The key stays outdated until a later pass.
                 return;
             }
             throw e;
         }
         if (!new SlotRange(end.getFirstSlot(), end.getLastSlot()).contains(KeyHash.slotOf(key.toByteArray()))) {
-            // A split has just moved the key to another partition. It stays outdated until a later round.
+            // A split has just moved the key to another partition. It stays outdated until a later pass.
             return;
         }
         if (RedisDatabase.isReserved(key)) {

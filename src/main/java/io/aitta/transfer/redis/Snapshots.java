@@ -41,16 +41,16 @@ final class Snapshots {
     private final RedisAddress address;
     private final ImportState state;
     private final Sink sink;
-    private final LongConsumer onRound;
+    private final LongConsumer onPass;
     private long bytes;
 
-    /** @param onRound gets the bytes that have been read so far. It may throw to stop the load */
-    Snapshots(ImportHost host, RedisAddress address, ImportState state, Sink sink, LongConsumer onRound) {
+    /** @param onPass gets the bytes that have been read so far. It may throw to stop the load */
+    Snapshots(ImportHost host, RedisAddress address, ImportState state, Sink sink, LongConsumer onPass) {
         this.host = host;
         this.address = address;
         this.state = state;
         this.sink = sink;
-        this.onRound = onRound;
+        this.onPass = onPass;
     }
 
     /**
@@ -144,12 +144,12 @@ final class Snapshots {
                     + " from another replication history");
         }
         try {
-            for (long roundStart = primary.read.offset(); primary.read.offset() < snapshot.offset(); ) {
+            for (long passStart = primary.read.offset(); primary.read.offset() < snapshot.offset(); ) {
                 state.readTransaction(primary);
-                if (primary.read.offset() - roundStart >= ImportState.ROUND_BYTES) {
-                    roundStart = primary.read.offset();
-                    state.nextRound();
-                    onRound.accept(bytes);
+                if (primary.read.offset() - passStart >= ImportState.PASS_BYTES) {
+                    passStart = primary.read.offset();
+                    state.nextPass();
+                    onPass.accept(bytes);
                 }
             }
         } catch (IOException e) {
@@ -186,7 +186,7 @@ final class Snapshots {
         private final BitSet slots;
         private final Set<Coverage.Key> keys;
         private final boolean reportsFunctions;
-        private long roundStart = bytes;
+        private long passStart = bytes;
 
         Loader(BitSet slots, Set<Coverage.Key> keys, boolean reportsFunctions) {
             this.slots = slots;
@@ -199,7 +199,7 @@ final class Snapshots {
         }
 
         @Override
-        public void key(int database, ByteString name, long expiresAtMillis, Rdb.Unread value) {
+        public void key(int database, ByteString name, long expiresAtMillis, Rdb.StreamedValue value) {
             var key = new Coverage.Key(database, name);
             if (!wants(key)) {
                 value.elements().forEach(skipped -> count(skipped.bytes()));
@@ -218,10 +218,10 @@ final class Snapshots {
 
         private void count(long more) {
             bytes += more;
-            if (bytes - roundStart >= ImportState.ROUND_BYTES) {
-                roundStart = bytes;
-                state.nextRound();
-                onRound.accept(bytes);
+            if (bytes - passStart >= ImportState.PASS_BYTES) {
+                passStart = bytes;
+                state.nextPass();
+                onPass.accept(bytes);
             }
         }
 

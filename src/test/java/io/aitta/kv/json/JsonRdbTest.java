@@ -65,7 +65,7 @@ class JsonRdbTest {
         var file = new ByteArrayInputStream(bytes("524544495330303132" + hex));
         RdbFile.read(new DataInputStream(file), new RdbFile.Visitor() {
             @Override
-            public void key(int database, ByteString key, long expiresAtMillis, Rdb.Unread value) {
+            public void key(int database, ByteString key, long expiresAtMillis, Rdb.StreamedValue value) {
                 value.elements().forEach(text -> found.add(key.toStringUtf8() + " " + text.text(0)));
             }
 

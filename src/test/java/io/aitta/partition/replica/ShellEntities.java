@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.coordinator.Guessing;
+import io.aitta.coordinator.Reconnaissance;
 import io.aitta.partition.replica.host.AbsentReplica;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.sim.VirtualProcess;
@@ -64,7 +64,7 @@ final class ShellEntities implements ReplicaHost.Entities {
 
     /** Only n1 guesses. On the other nodes, every attempt of a coordinator waits for its rows. */
     private int guesses() {
-        return id.value().equals("n1") ? Guessing.TRIES : 0;
+        return id.value().equals("n1") ? Reconnaissance.TRIES : 0;
     }
 
     private ActorRef<Replica.Command> startEntity(PartitionId of) {

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Await;
 import io.aitta.api.redis.RespClient;
 import io.aitta.node.AittaNode;
-import io.aitta.search.indexer.Probation;
-import io.aitta.search.indexer.Probation.Exits;
+import io.aitta.search.indexer.CrashLoopGuard;
+import io.aitta.search.indexer.CrashLoopGuard.Exits;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -52,7 +52,7 @@ class SuspendedIndexesTest {
         }
         assertThat(exitsFile().read()).as("after a graceful stop").isEqualTo(Exits.NONE);
 
-        exitsFile().write(new Exits(Probation.MAX_EXITS, revision));
+        exitsFile().write(new Exits(CrashLoopGuard.MAX_EXITS, revision));
         var notInStore = data.resolve("search/unflushed@9#0");
         new ExitsFile(notInStore).write(new Exits(1, 1));
         try (var node = start();

@@ -9,7 +9,7 @@ import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
-import io.aitta.topology.membership.DowningRule.Sign;
+import io.aitta.topology.membership.DowningRule.Liveness;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,23 +23,23 @@ class DowningRuleTest {
 
     @Test
     void aSilentMemberStaysUntilSomethingWaitsForItOrItHasBeenAwayForLong() {
-        assertThat(DowningRule.reasonToRemove(Sign.SILENT, 119_000, false, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 119_000, false, TWO_MINUTES))
                 .isEmpty();
-        assertThat(DowningRule.reasonToRemove(Sign.SILENT, 120_000, false, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 120_000, false, TWO_MINUTES))
                 .contains("it has been unreachable for 120 s");
-        assertThat(DowningRule.reasonToRemove(Sign.SILENT, 2_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 2_000, true, TWO_MINUTES))
                 .isEmpty();
-        assertThat(DowningRule.reasonToRemove(Sign.SILENT, 3_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.SILENT, 3_000, true, TWO_MINUTES))
                 .isPresent();
     }
 
     @Test
     void anExitedMemberIsRemovedSoonAndAMemberWhoseReplicasRespondOnlyLater() {
-        assertThat(DowningRule.reasonToRemove(Sign.EXITED, 1_000, false, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.EXITED, 1_000, false, TWO_MINUTES))
                 .contains("its process has exited");
-        assertThat(DowningRule.reasonToRemove(Sign.ALIVE, 14_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.ALIVE, 14_000, true, TWO_MINUTES))
                 .isEmpty();
-        assertThat(DowningRule.reasonToRemove(Sign.ALIVE, 15_000, true, TWO_MINUTES))
+        assertThat(DowningRule.reasonToRemove(Liveness.ALIVE, 15_000, true, TWO_MINUTES))
                 .isPresent();
     }
 

@@ -347,9 +347,9 @@ class JoinerTest {
                 true, Set.copyOf(addressesOf(names)), Set.of(), Set.copyOf(idsOf(names)), addressOf(nodes[0]));
     }
 
-    private Situation situation() {
+    private JoinerView situation() {
         now += 1_000;
-        return new Situation(now, topology, members, calls.verdict(), hasData, isRemoved);
+        return new JoinerView(now, topology, members, calls.verdict(), hasData, isRemoved);
     }
 
     private List<JoinerAction> tick() {

@@ -107,7 +107,7 @@ final class JoinerWorld {
             return isUp && !isFenced && machine.successor == null;
         }
 
-        Situation situation() {
+        JoinerView situation() {
             var view = members.isEmpty()
                     ? Members.NONE
                     : new Members(
@@ -117,7 +117,7 @@ final class JoinerWorld {
                             PekkoModel.nodesOf(members),
                             addressOf(members.get(0).machine.name));
             boolean hasLeft = isRemoved || machine.successor != null;
-            return new Situation(
+            return new JoinerView(
                     now() - startedAt + 1, machine.topology, view, calls.verdict(), machine.hasData(), hasLeft);
         }
 

@@ -4,7 +4,7 @@ import static io.aitta.topology.membership.JoinerWorld.MILLI;
 
 import io.aitta.common.NodeId;
 import io.aitta.topology.Regions;
-import io.aitta.topology.membership.DowningRule.Sign;
+import io.aitta.topology.membership.DowningRule.Liveness;
 import io.aitta.topology.membership.JoinerWorld.Run;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -76,8 +76,9 @@ record PekkoModel(JoinerWorld world) {
         var here = new HashSet<>(nodesOf(reached));
         world.runs().stream().filter(other -> hasLink(run, other)).forEach(other -> here.add(other.machine.id));
         var full = nodesOf(run.members.stream().filter(member -> member.isUp).toList());
-        var sign =
-                !world.areLinked(run.machine, lost.machine) ? Sign.SILENT : lost.isAlive() ? Sign.ALIVE : Sign.EXITED;
+        var sign = !world.areLinked(run.machine, lost.machine)
+                ? Liveness.SILENT
+                : lost.isAlive() ? Liveness.ALIVE : Liveness.EXITED;
         boolean isBlocking = reached.stream().anyMatch(member -> !member.isUp) || !reached.contains(run.members.get(0));
         long millis = (world.now() - run.lostSince.get(lost)) / MILLI;
         return run.isUp

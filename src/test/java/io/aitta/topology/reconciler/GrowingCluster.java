@@ -10,11 +10,11 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
-import io.aitta.topology.Halving;
 import io.aitta.topology.Move;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Primary;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand;
 import io.aitta.topology.balancer.DiskCapacity;
@@ -117,7 +117,7 @@ final class GrowingCluster {
         }
         return tableBytes.getOrDefault(partition.id().table(), 0L)
                 / KeyHash.BUCKETS
-                * Halving.buckets(partition.slots());
+                * SplitPoints.buckets(partition.slots());
     }
 
     LongSummaryStatistics byNode(ToLongBiFunction<NodeId, PartitionInfo> value) {
@@ -185,7 +185,7 @@ final class GrowingCluster {
                             id,
                             partition.slots(),
                             bytes,
-                            bytes / Halving.buckets(partition.slots()),
+                            bytes / SplitPoints.buckets(partition.slots()),
                             0,
                             Optional.empty())));
         }

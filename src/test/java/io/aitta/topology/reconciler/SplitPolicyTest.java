@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
-import io.aitta.topology.Halving;
 import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.rules.AdminRequests;
 import java.util.Collections;
@@ -33,7 +33,7 @@ class SplitPolicyTest {
     void aRequestIsCompletedAsPlannedByAnyOrchestratorWhileANodeIsDown() {
         cluster.create("t", 0);
         cluster.down.add(N3);
-        var plan = Halving.plan(partitions(), 11);
+        var plan = SplitPoints.plan(partitions(), 11);
         request(11);
         for (int step = 0; step < 10; step++) {
             cluster.newOrchestrator();

@@ -11,17 +11,17 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.space.Turns;
-import io.aitta.orchestrator.HalfTransactions;
+import io.aitta.orchestrator.PartialTransactions;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TurnNumber;
 import io.aitta.proto.v1.TurnState;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
-import io.aitta.topology.Halving;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaEnd;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.TopologyCommand.RegisterNode;
@@ -73,7 +73,7 @@ class ForcedTopologyTest {
                 .as("the recoveries of a table whose coordinator is replaced")
                 .isEqualTo(2)
                 .isEqualTo((int) forced.coordinatorOf("t").orElseThrow().term().recoveryEpoch());
-        assertThat(HalfTransactions.of(force(old, Map.of(t(0), LOWER)))).containsEntry("t", Turns.NONE);
+        assertThat(PartialTransactions.of(force(old, Map.of(t(0), LOWER)))).containsEntry("t", Turns.NONE);
         assertThat(forced.removed())
                 .extracting(RemovedNodeRecord::getClusterEndpoint)
                 .containsExactly(cluster.node("n1").message().getClusterEndpoint(), "", "");
@@ -82,7 +82,8 @@ class ForcedTopologyTest {
 
     @Test
     void theAffectedTurnsBeginAtThePartitionThatIsFurthestBehind() {
-        assertThat(HalfTransactions.of(forceWithFences(turn(3, 1), turn(2, 7)))).containsEntry("t", turn(2, 7));
+        assertThat(PartialTransactions.of(forceWithFences(turn(3, 1), turn(2, 7))))
+                .containsEntry("t", turn(2, 7));
     }
 
     @Test
@@ -190,9 +191,9 @@ class ForcedTopologyTest {
 
     @Test
     void slotsThatASnapshotHasTakenAwayAreLostAndNotEmpty() {
-        var forced = force(cluster.topology(), Map.of(t(0), Halving.lowerHalf(LOWER)));
+        var forced = force(cluster.topology(), Map.of(t(0), SplitPoints.lowerHalf(LOWER)));
         PartitionInfo child = forced.topology().partition(t(2)).orElseThrow();
-        assertThat(child.slots()).isEqualTo(Halving.upperHalf(LOWER));
+        assertThat(child.slots()).isEqualTo(SplitPoints.upperHalf(LOWER));
         assertThat(forced.topology().hasLostAllReplicas(child)).isTrue();
         assertThat(forced.topology().splitting()).isEmpty();
     }

@@ -18,13 +18,13 @@ import io.aitta.proto.v1.SetPlacementRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
-import io.aitta.topology.Halving;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Regions;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.SplitPoints;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCodec;
 import io.aitta.topology.TopologyCommand.RegisterNode;
@@ -253,12 +253,12 @@ class RegionRulesTest {
     void aSplitThatOnlyTheLogOfOneSurvivorHasIsKept() {
         SlotRange slots = SlotRange.evenPart(0, 2);
         var split = Map.of(
-                t(0), new ReplicaEnd(Halving.lowerHalf(slots), new Term(1), 91, 1, Membership.NONE, null),
-                t(2), new ReplicaEnd(Halving.upperHalf(slots), new Term(1), 91, 1, Membership.NONE, null));
+                t(0), new ReplicaEnd(SplitPoints.lowerHalf(slots), new Term(1), 91, 1, Membership.NONE, null),
+                t(2), new ReplicaEnd(SplitPoints.upperHalf(slots), new Term(1), 91, 1, Membership.NONE, null));
         Topology topology =
                 failOver(withLearners(), Map.of(t(0), end(0, 1, 90)), split).topology();
 
-        assertThat(topology.partition(t(2)).orElseThrow().slots()).isEqualTo(Halving.upperHalf(slots));
+        assertThat(topology.partition(t(2)).orElseThrow().slots()).isEqualTo(SplitPoints.upperHalf(slots));
         assertThat(topology.partitionsOn(W2)).extracting(PartitionInfo::id).containsExactly(t(0), t(2));
         assertThat(topology.moves().inProgress())
                 .as("a partition that splits cannot move")

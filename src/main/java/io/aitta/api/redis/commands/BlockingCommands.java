@@ -1,9 +1,9 @@
 package io.aitta.api.redis.commands;
 
 import io.aitta.api.redis.CommandPlanner;
+import io.aitta.api.redis.Fragment;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Request;
-import io.aitta.api.redis.Step;
 import io.aitta.api.redis.Waiter;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.Blocking;
@@ -50,11 +50,11 @@ public final class BlockingCommands {
         // XREAD is first tried as an ordinary read, which needs no log entry. It blocks only if that finds nothing.
         var look = attempt(request);
         return new Plan.Keyed(
-                look.steps(),
+                look.fragments(),
                 replies -> Blocking.isNil(replies.get(0)) ? waiter : look.then().apply(replies));
     }
 
-    /** Plans one attempt. The result always has exactly one step. */
+    /** Plans one attempt. The result always has exactly one fragment. */
     private static Plan.Keyed attempt(Request request) {
         return (Plan.Keyed) CommandPlanner.plan(request, DataCommands.named(request.command.name()));
     }
@@ -64,12 +64,12 @@ public final class BlockingCommands {
      * {@code $} anew, and never see the entries that were added in between.
      */
     private static Plan withLastIds(Request request, Blocking blocking, int[] positions) {
-        var reads = new ArrayList<Step>();
+        var reads = new ArrayList<Fragment>();
         for (int position : positions) {
             byte[] key = request.raw(position - blocking.keys().size());
             var last =
                     request.with(List.of(ascii("xrevrange"), key, ascii("+"), ascii("-"), ascii("COUNT"), ascii("1")));
-            reads.addAll(new CommandPlanner(last, DataCommands.named("xrevrange"), last.from(1)).steps());
+            reads.addAll(new CommandPlanner(last, DataCommands.named("xrevrange"), last.from(1)).fragments());
         }
         return new Plan.Keyed(reads, replies -> {
             var arguments =

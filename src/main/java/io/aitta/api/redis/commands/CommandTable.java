@@ -3,7 +3,7 @@ package io.aitta.api.redis.commands;
 import io.aitta.api.redis.ClientCommands;
 import io.aitta.api.redis.Command;
 import io.aitta.api.redis.Command.Handler;
-import io.aitta.api.redis.Command.Right;
+import io.aitta.api.redis.Command.Permission;
 import io.aitta.api.redis.CommandPlanner;
 import io.aitta.api.redis.ConnectionCommands;
 import io.aitta.api.redis.Databases;
@@ -51,7 +51,7 @@ public final class CommandTable {
     /** @param estimatesDbsize whether DBSIZE replies with the estimate of a large table, instead of scanning it */
     public CommandTable(boolean estimatesDbsize) {
         for (var data : DataCommands.all()) {
-            var right = data.isRead() ? Right.READ : Right.WRITE;
+            var right = data.isRead() ? Permission.READ : Permission.WRITE;
             if (data.mayBlock()) {
                 addExclusive(
                         data.name(), data.arity(), right, data.keys(), request -> BlockingCommands.plan(request, data));
@@ -67,91 +67,91 @@ public final class CommandTable {
 
         // Scripts. They need only the right to read; the right to write is checked when a script calls a write command.
         for (String name : List.of("eval", "eval_ro", "evalsha", "evalsha_ro")) {
-            add(name, -3, Right.READ, Keys.counted(2), ScriptCommands::plan);
+            add(name, -3, Permission.READ, Keys.counted(2), ScriptCommands::plan);
         }
-        add("script", -2, Right.READ, Keys.NONE, ScriptCommands::plan);
+        add("script", -2, Permission.READ, Keys.NONE, ScriptCommands::plan);
 
         // Scans.
-        addExclusive("dbsize", 1, Right.READ, Keys.TABLE, new SizeCommand(estimatesDbsize)::plan);
-        add("hscan", -3, Right.READ, Keys.ONE, HashScans::scan);
-        addExclusive("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
-        addExclusive("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);
-        addExclusive("scan", -2, Right.READ, Keys.TABLE, ScanCommands::scan);
+        addExclusive("dbsize", 1, Permission.READ, Keys.TABLE, new SizeCommand(estimatesDbsize)::plan);
+        add("hscan", -3, Permission.READ, Keys.ONE, HashScans::scan);
+        addExclusive("keys", 2, Permission.READ, Keys.TABLE, ScanCommands::keys);
+        addExclusive("randomkey", 1, Permission.READ, Keys.TABLE, ScanCommands::randomKey);
+        addExclusive("scan", -2, Permission.READ, Keys.TABLE, ScanCommands::scan);
 
         // Search. A search is exclusive, so that it sees the earlier writes of its connection.
-        add("ft.create", -2, Right.WRITE, Keys.NONE, SearchCommands::create);
-        addExclusive("ft.drop", -2, Right.WRITE, Keys.NONE, SearchCommands::drop);
-        addExclusive("ft.dropindex", -2, Right.WRITE, Keys.NONE, SearchCommands::drop);
-        addExclusive("ft.aggregate", -3, Right.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.cursor", -4, Right.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.info", 2, Right.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.search", -3, Right.READ, Keys.NONE, SearchCommands::search);
-        addExclusive("ft.tagvals", 3, Right.READ, Keys.NONE, SearchCommands::search);
-        add("module", -2, Right.ANY_TOKEN, Keys.NONE, Modules::module);
+        add("ft.create", -2, Permission.WRITE, Keys.NONE, SearchCommands::create);
+        addExclusive("ft.drop", -2, Permission.WRITE, Keys.NONE, SearchCommands::drop);
+        addExclusive("ft.dropindex", -2, Permission.WRITE, Keys.NONE, SearchCommands::drop);
+        addExclusive("ft.aggregate", -3, Permission.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.cursor", -4, Permission.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.info", 2, Permission.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.search", -3, Permission.READ, Keys.NONE, SearchCommands::search);
+        addExclusive("ft.tagvals", 3, Permission.READ, Keys.NONE, SearchCommands::search);
+        add("module", -2, Permission.ANY_TOKEN, Keys.NONE, Modules::module);
 
         // Transactions. This WATCH replaces the data command of the same name, which it calls to read the keys'
         // versions.
-        add("discard", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::discard);
-        add("exec", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::execute);
-        add("multi", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::begin);
-        add("unwatch", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::unwatch);
-        addExclusive("watch", -2, Right.READ, Keys.ALL, TransactionCommands::watch);
+        add("discard", 1, Permission.ANY_TOKEN, Keys.NONE, TransactionCommands::discard);
+        add("exec", 1, Permission.ANY_TOKEN, Keys.NONE, TransactionCommands::execute);
+        add("multi", 1, Permission.ANY_TOKEN, Keys.NONE, TransactionCommands::begin);
+        add("unwatch", 1, Permission.ANY_TOKEN, Keys.NONE, TransactionCommands::unwatch);
+        addExclusive("watch", -2, Permission.READ, Keys.ALL, TransactionCommands::watch);
 
         // Publish and subscribe. Outside scripts and transactions, a message needs no partition.
-        add("publish", 3, Right.WRITE, Keys.NONE, PubSubCommands::publish);
-        add("spublish", 3, Right.WRITE, Keys.NONE, PubSubCommands::publish);
-        addExclusive("pubsub", -2, Right.READ, Keys.NONE, PubSubCommands::pubsub);
+        add("publish", 3, Permission.WRITE, Keys.NONE, PubSubCommands::publish);
+        add("spublish", 3, Permission.WRITE, Keys.NONE, PubSubCommands::publish);
+        addExclusive("pubsub", -2, Permission.READ, Keys.NONE, PubSubCommands::pubsub);
         for (var kind : Subscription.Kind.values()) {
             addExclusive(
                     kind.prefix + "subscribe",
                     -2,
-                    Right.ANY_TOKEN,
+                    Permission.ANY_TOKEN,
                     Keys.NONE,
                     request -> PubSubCommands.subscribe(request, kind));
             addExclusive(
                     kind.prefix + "unsubscribe",
                     -1,
-                    Right.ANY_TOKEN,
+                    Permission.ANY_TOKEN,
                     Keys.NONE,
                     request -> PubSubCommands.unsubscribe(request, kind));
         }
 
         // Connection.
-        add("asking", 1, Right.ANY_TOKEN, Keys.NONE, request -> Reply.OK);
-        add("auth", -2, Right.OPEN, Keys.NONE, ConnectionCommands::authenticate);
-        add("client", -2, Right.ANY_TOKEN, Keys.NONE, ClientCommands::client);
-        add("echo", 2, Right.ANY_TOKEN, Keys.NONE, request -> Reply.bulk(request.bytes(1)));
-        add("hello", -1, Right.OPEN, Keys.NONE, ConnectionCommands::hello);
-        add("ping", -1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::ping);
-        add("quit", -1, Right.OPEN, Keys.NONE, ConnectionCommands::quit);
-        addExclusive("readonly", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readOnly);
-        add("readwrite", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readWrite);
-        add("reset", 1, Right.OPEN, Keys.NONE, ConnectionCommands::reset);
-        addExclusive("select", 2, Right.ANY_TOKEN, Keys.NONE, Databases::select);
+        add("asking", 1, Permission.ANY_TOKEN, Keys.NONE, request -> Reply.OK);
+        add("auth", -2, Permission.OPEN, Keys.NONE, ConnectionCommands::authenticate);
+        add("client", -2, Permission.ANY_TOKEN, Keys.NONE, ClientCommands::client);
+        add("echo", 2, Permission.ANY_TOKEN, Keys.NONE, request -> Reply.bulk(request.bytes(1)));
+        add("hello", -1, Permission.OPEN, Keys.NONE, ConnectionCommands::hello);
+        add("ping", -1, Permission.ANY_TOKEN, Keys.NONE, ConnectionCommands::ping);
+        add("quit", -1, Permission.OPEN, Keys.NONE, ConnectionCommands::quit);
+        addExclusive("readonly", 1, Permission.ANY_TOKEN, Keys.NONE, ConnectionCommands::readOnly);
+        add("readwrite", 1, Permission.ANY_TOKEN, Keys.NONE, ConnectionCommands::readWrite);
+        add("reset", 1, Permission.OPEN, Keys.NONE, ConnectionCommands::reset);
+        addExclusive("select", 2, Permission.ANY_TOKEN, Keys.NONE, Databases::select);
 
         // Server.
-        add("acl", -2, Right.ANY_TOKEN, Keys.NONE, AclCommands::acl);
-        add("cluster", -2, Right.ANY_TOKEN, Keys.NONE, ClusterCommands::cluster);
-        add("command", -1, Right.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
-        add("flushall", -1, Right.WRITE, Keys.TABLE, Databases::flushAll);
-        add("monitor", 1, Right.ANY_TOKEN, Keys.NONE, Monitors::monitor);
-        add("role", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::role);
-        addExclusive("sentinel", -2, Right.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
-        addExclusive("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
-        addExclusive("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
-        add("lastsave", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::lastSave);
-        add("latency", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::latency);
-        addExclusive("slowlog", -2, Right.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);
-        add("time", 1, Right.ANY_TOKEN, Keys.NONE, new TimeCommand()::plan);
-        addExclusive("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
-        addExclusive("waitaof", 4, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForFsync);
+        add("acl", -2, Permission.ANY_TOKEN, Keys.NONE, AclCommands::acl);
+        add("cluster", -2, Permission.ANY_TOKEN, Keys.NONE, ClusterCommands::cluster);
+        add("command", -1, Permission.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
+        add("flushall", -1, Permission.WRITE, Keys.TABLE, Databases::flushAll);
+        add("monitor", 1, Permission.ANY_TOKEN, Keys.NONE, Monitors::monitor);
+        add("role", 1, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::role);
+        addExclusive("sentinel", -2, Permission.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
+        addExclusive("config", -2, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::config);
+        addExclusive("info", -1, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::info);
+        add("lastsave", 1, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::lastSave);
+        add("latency", -2, Permission.ANY_TOKEN, Keys.NONE, SlowLogCommands::latency);
+        addExclusive("slowlog", -2, Permission.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);
+        add("time", 1, Permission.ANY_TOKEN, Keys.NONE, new TimeCommand()::plan);
+        addExclusive("wait", 3, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
+        addExclusive("waitaof", 4, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::waitForFsync);
     }
 
     /** The commands of the Sentinel port. As in Redis Sentinel, none of them accesses keys. */
     public static CommandTable ofSentinel() {
         var table = new CommandTable(false);
         table.commands.keySet().retainAll(SENTINEL_COMMANDS);
-        table.add("role", 1, Right.ANY_TOKEN, Keys.NONE, Sentinel::role);
+        table.add("role", 1, Permission.ANY_TOKEN, Keys.NONE, Sentinel::role);
         return table;
     }
 
@@ -163,11 +163,11 @@ public final class CommandTable {
         return commands.values();
     }
 
-    private void add(String name, int arity, Right right, Keys keys, Handler handler) {
+    private void add(String name, int arity, Permission right, Keys keys, Handler handler) {
         commands.put(name, new Command(name, arity, right, keys, false, handler));
     }
 
-    private void addExclusive(String name, int arity, Right right, Keys keys, Handler handler) {
+    private void addExclusive(String name, int arity, Permission right, Keys keys, Handler handler) {
         commands.put(name, new Command(name, arity, right, keys, true, handler));
     }
 }

@@ -44,8 +44,8 @@ public final class HashScans {
         var level = request.client.levelOfKeyReads();
         var pinned = request.in(request.table());
         return new Plan.Async(() -> found.thenApply(from -> scan(pinned, options, scope, from))
-                .thenCompose(page -> services.steps()
-                        .readAll(page.steps(), level, services.deadline())
+                .thenCompose(page -> services.fragments()
+                        .readAll(page.fragments(), level, services.deadline())
                         .thenApply(done -> (Reply) page.next())));
     }
 

@@ -43,7 +43,9 @@ public final class NotificationsQuery {
                                 + " yet; 'aitta check' shows what is unavailable");
                     }
                     var later = CompletableFuture.delayedExecutor(
-                            POLL_MILLIS, TimeUnit.MILLISECONDS, services.steps().tasks());
+                            POLL_MILLIS,
+                            TimeUnit.MILLISECONDS,
+                            services.fragments().tasks());
                     return CompletableFuture.completedFuture(null)
                             .thenComposeAsync(paused -> poll(request, query, deadlineNanos), later);
                 });

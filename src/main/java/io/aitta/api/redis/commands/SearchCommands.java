@@ -3,10 +3,10 @@ package io.aitta.api.redis.commands;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.redis.CommandPlanner;
+import io.aitta.api.redis.Fragment;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.api.redis.Step;
 import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.indexes.IndexCommands;
@@ -43,8 +43,8 @@ final class SearchCommands {
     }
 
     private static Plan dropStep(Request request, List<ByteString> arguments) {
-        var steps = new CommandPlanner(request, DataCommands.named("ft._dropstep"), arguments).steps();
-        return new Plan.Keyed(steps, replies -> {
+        var fragments = new CommandPlanner(request, DataCommands.named("ft._dropstep"), arguments).fragments();
+        return new Plan.Keyed(fragments, replies -> {
             var next = replies.get(0).getElementsList().stream()
                     .map(RedisReply::getText)
                     .toList();
@@ -75,7 +75,7 @@ final class SearchCommands {
                     if (response instanceof Rejection rejection) {
                         throw query.advancesCursor() ? lostPage(rejection) : ApiException.of(rejection);
                     }
-                    return Reply.value(Step.requireNoError(((SearchReply.Answered) response).reply()));
+                    return Reply.value(Fragment.requireNoError(((SearchReply.Answered) response).reply()));
                 }));
     }
 }

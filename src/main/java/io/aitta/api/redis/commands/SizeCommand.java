@@ -129,7 +129,7 @@ public final class SizeCommand {
                                 ? ScanCommands.visitOneState(request, KeySpan.ALL, visitor)
                                 : ScanCommands.visitAll(request, ReadLevel.STRONG, KeySpan.ALL, visitor)
                                         .thenApply(done -> true),
-                        request.services.steps().tasks())
+                        request.services.fragments().tasks())
                 .whenComplete((isDone, failure) -> {
                     if (failure == null) {
                         result.complete(isDone ? OptionalLong.of(keys.get()) : OptionalLong.empty());

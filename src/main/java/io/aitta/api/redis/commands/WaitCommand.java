@@ -108,7 +108,7 @@ public final class WaitCommand {
                         CompletableFuture.delayedExecutor(
                                         pauseMillis,
                                         TimeUnit.MILLISECONDS,
-                                        request.services.steps().tasks())
+                                        request.services.fragments().tasks())
                                 .execute(() -> poll(Math.min(2 * pauseMillis, MAX_PAUSE_MILLIS)));
                     }
                 });

@@ -8,12 +8,12 @@ import io.aitta.api.redis.Client;
 import io.aitta.api.redis.Clients;
 import io.aitta.api.redis.CommandDispatcher;
 import io.aitta.api.redis.Connection;
+import io.aitta.api.redis.FragmentSender;
 import io.aitta.api.redis.Monitors;
 import io.aitta.api.redis.NodeServices;
 import io.aitta.api.redis.Permissions;
 import io.aitta.api.redis.Services;
 import io.aitta.api.redis.Statistics;
-import io.aitta.api.redis.Steps;
 import io.aitta.api.redis.Waiter;
 import io.aitta.api.redis.commands.CommandTable;
 import io.aitta.api.redis.push.FeedAccess;
@@ -116,7 +116,7 @@ public final class RedisServer {
                 clients,
                 node.cursors(),
                 node.scripts(),
-                new Steps(node.partitions(), node.routing(), tasks),
+                new FragmentSender(node.partitions(), node.routing(), tasks),
                 subscriptions,
                 new KeyspaceNotifications(feeds, tasks, subscriptions),
                 new Tracking(feeds, tasks, node.admission().memory().limit()),
@@ -237,7 +237,7 @@ public final class RedisServer {
             protection
                     .tls()
                     .ifPresent(tls ->
-                            TlsHandlers.addTo(channel, tls, services.steps().tasks(), handshakeTimeout));
+                            TlsHandlers.addTo(channel, tls, services.fragments().tasks(), handshakeTimeout));
         }
     }
 

@@ -58,7 +58,7 @@ final class BitFields implements Action {
         }
     }
 
-    private record Step(Verb verb, Field field, long operand, Overflow overflow) {
+    private record Subcommand(Verb verb, Field field, long operand, Overflow overflow) {
         RedisReply apply(StringValue string) {
             long old = field.read(string);
             if (verb == Verb.GET) {
@@ -78,7 +78,7 @@ final class BitFields implements Action {
     }
 
     private final Invocation call;
-    private final List<Step> steps = new ArrayList<>();
+    private final List<Subcommand> subcommands = new ArrayList<>();
 
     /** The bit offset after the last bit that the command writes; 0 if it only reads. */
     private long writtenEnd;
@@ -98,7 +98,7 @@ final class BitFields implements Action {
                 throw RedisException.syntax();
             }
             var field = Field.at(call, i + 1);
-            steps.add(new Step(verb, field, verb == Verb.GET ? 0 : call.integer(i + 3), overflow));
+            subcommands.add(new Subcommand(verb, field, verb == Verb.GET ? 0 : call.integer(i + 3), overflow));
             writtenEnd = Math.max(writtenEnd, verb == Verb.GET ? 0 : field.offset() + field.width());
             i = next;
         }
@@ -118,7 +118,7 @@ final class BitFields implements Action {
     public RedisReply run(KeySpace keys) throws Rejected {
         var string = BitCommands.open(call, keys, writtenEnd);
         var results = Replies.array();
-        steps.forEach(step -> results.addElements(step.apply(string)));
+        subcommands.forEach(subcommand -> results.addElements(subcommand.apply(string)));
         BitCommands.saveIfChanged(string);
         return results.build();
     }

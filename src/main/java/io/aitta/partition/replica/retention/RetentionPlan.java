@@ -19,7 +19,7 @@ final class RetentionPlan {
     private static final Duration RECENT_AGE = Duration.ofMinutes(1);
 
     /** Why a chunk is still needed. Chunks are removed in the order of these constants. */
-    private enum Need {
+    private enum Reason {
         /** A replica that lags needs these runs of a load. They must not displace the history of other tables. */
         LOAD,
         NONE,
@@ -79,14 +79,14 @@ final class RetentionPlan {
             return oldest().hasSeenMillis() ? nowMillis - oldest().getSeenMillis() : 0;
         }
 
-        private Need needOfOldest(long nowMillis) {
+        private Reason needOfOldest(long nowMillis) {
             if (oldest().getLastIndex() <= lastRunIndex) {
-                return Need.LOAD;
+                return Reason.LOAD;
             }
             if (ageOfOldest(nowMillis) < RECENT_AGE.toMillis()) {
-                return Need.RECENT;
+                return Reason.RECENT;
             }
-            return oldest().getLastIndex() > neededAfter ? Need.KNOWN_READER : Need.NONE;
+            return oldest().getLastIndex() > neededAfter ? Reason.KNOWN_READER : Reason.NONE;
         }
 
         /** Marks the oldest retained chunk as removed, and returns its size in the journal in bytes. */
@@ -107,7 +107,7 @@ final class RetentionPlan {
     static void trim(List<Log> logs, long budgetBytes, Duration keepAge, long nowMillis) {
         var removable = new PriorityQueue<>(Comparator.comparing((Log log) -> log.needOfOldest(nowMillis))
                 .thenComparingLong(
-                        log -> log.needOfOldest(nowMillis) == Need.NONE ? -log.ageOfOldest(nowMillis) : -log.bytes));
+                        log -> log.needOfOldest(nowMillis) == Reason.NONE ? -log.ageOfOldest(nowMillis) : -log.bytes));
         long bytes = 0;
         for (var log : logs) {
             while (log.mayRemoveOldest()

@@ -221,8 +221,8 @@ public final class SnapshotLimits {
             if (rate == 0) {
                 return 0;
             }
-            long turn = freeAt == Long.MIN_VALUE || freeAt - nowNanos < 0 ? nowNanos : freeAt;
-            freeAt = turn + TimeUnit.SECONDS.toNanos(1) * bytes / rate;
+            long start = freeAt == Long.MIN_VALUE || freeAt - nowNanos < 0 ? nowNanos : freeAt;
+            freeAt = start + TimeUnit.SECONDS.toNanos(1) * bytes / rate;
             return Math.max(0, freeAt - nowNanos - BURST_NANOS);
         }
     }

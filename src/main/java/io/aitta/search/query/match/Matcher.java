@@ -19,7 +19,7 @@ interface Matcher {
     }
 
     /** How far apart the parts of the query are in the document: at least 1. */
-    default int spread(Spread spread) throws IOException {
+    default int spread(DistancePenalty spread) throws IOException {
         return 1;
     }
 
@@ -64,7 +64,7 @@ interface Matcher {
         }
 
         @Override
-        public int spread(Spread spread) throws IOException {
+        public int spread(DistancePenalty spread) throws IOException {
             return spread.of(children);
         }
 
@@ -113,7 +113,7 @@ interface Matcher {
         }
 
         @Override
-        public int spread(Spread spread) throws IOException {
+        public int spread(DistancePenalty spread) throws IOException {
             // A union of one child only gives that child a weight, or makes it optional.
             return children.size() == 1 && count == 1
                     ? matching[0].spread(spread)

@@ -30,7 +30,7 @@ final class Matchers {
     private final Translator translator;
     private final Scorer function;
     private final TextStatistics statistics;
-    private final Spread spread;
+    private final DistancePenalty spread;
     private final double documentScore;
     private final IdentityHashMap<Node, Weight> weights = new IdentityHashMap<>();
 
@@ -52,7 +52,7 @@ final class Matchers {
                 view.reader().maxDoc());
         this.function = options.scorer();
         this.statistics = new TextStatistics(view);
-        this.spread = new Spread(budget::hold);
+        this.spread = new DistancePenalty(budget::hold);
         this.documentScore = function == Scorer.DISMAX ? 1 : view.schema().score();
     }
 

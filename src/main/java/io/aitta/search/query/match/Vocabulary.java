@@ -29,14 +29,14 @@ final class Vocabulary {
      *
      * @param frequencyFactor how often an occurrence in this field counts in scores
      */
-    record Place(String field, int frequencyFactor) {}
+    record SearchedField(String field, int frequencyFactor) {}
 
     /**
      * Terms of which any may occur in any of some places.
      *
      * @param countedIn the fields whose documents tell how rare a term is, whether they are searched or not
      */
-    record Alternatives(Collection<BytesRef> terms, List<Place> places, List<String> countedIn) {}
+    record Alternatives(Collection<BytesRef> terms, List<SearchedField> places, List<String> countedIn) {}
 
     private final IndexView view;
     private final QueryBudget budget;
@@ -68,7 +68,7 @@ final class Vocabulary {
     private Alternatives ofTag(Node.Tag tag) throws IOException {
         budget.hold(CLAUSE_BYTES + tag.text().size());
         String field = Fields.value(tag.field());
-        var places = List.of(new Place(field, 1));
+        var places = List.of(new SearchedField(field, 1));
         return new Alternatives(terms(Fields.tag(tag.field(), tag.text()), tag.form(), places), places, List.of(field));
     }
 
@@ -86,7 +86,7 @@ final class Vocabulary {
             String stem = stemmer.stem(word.text());
             var term = List.of(TextFields.term(stem));
             var stemPlaces = stemmed.stream()
-                    .map(field -> new Place(TextFields.stems(field), TextFields.stemFrequencyFactor(field)))
+                    .map(field -> new SearchedField(TextFields.stems(field), TextFields.stemFrequencyFactor(field)))
                     .toList();
             alternatives.add(new Alternatives(term, stemPlaces, stemFields));
             if (!stem.equals(word.text())) {
@@ -96,16 +96,19 @@ final class Vocabulary {
         return alternatives;
     }
 
-    private static List<Place> wordPlaces(List<SchemaField> fields) {
+    private static List<SearchedField> wordPlaces(List<SchemaField> fields) {
         return fields.stream()
-                .map(field -> new Place(TextFields.words(field), TextFields.frequencyFactor(field)))
+                .map(field -> new SearchedField(TextFields.words(field), TextFields.frequencyFactor(field)))
                 .toList();
     }
 
-    private Collection<BytesRef> terms(BytesRef text, Form form, List<Place> places) throws IOException {
+    private Collection<BytesRef> terms(BytesRef text, Form form, List<SearchedField> places) throws IOException {
         return form == Form.EXACT || form == Form.STEMMED
                 ? List.of(text)
                 : new Expansions(text, form)
-                        .in(view.reader(), places.stream().map(Place::field).toList(), budget);
+                        .in(
+                                view.reader(),
+                                places.stream().map(SearchedField::field).toList(),
+                                budget);
     }
 }

@@ -12,7 +12,7 @@ public final class Computations {
         var scratch = new Scratch(budget);
         var parsed = ExpressionParser.parse(expression, columns, scratch);
         int slot = columns.addComputed(name);
-        return input -> new Passing(input, scratch, row -> {
+        return input -> new Filtered(input, scratch, row -> {
             row.set(slot, parsed.of(row));
             return true;
         });
@@ -21,7 +21,7 @@ public final class Computations {
     public static Stage filter(String expression, Columns columns, QueryBudget budget) {
         var scratch = new Scratch(budget);
         var parsed = ExpressionParser.parse(expression, columns, scratch);
-        return input -> new Passing(input, scratch, row -> {
+        return input -> new Filtered(input, scratch, row -> {
             boolean passes = parsed.of(row).isTrue();
             scratch.release();
             return passes;
@@ -29,13 +29,13 @@ public final class Computations {
     }
 
     /** The rows for which a computation returns true. */
-    private static final class Passing implements Rows {
+    private static final class Filtered implements Rows {
         private final Rows input;
         private final Scratch scratch;
         private final Predicate<Row> computation;
         private long removed;
 
-        Passing(Rows input, Scratch scratch, Predicate<Row> computation) {
+        Filtered(Rows input, Scratch scratch, Predicate<Row> computation) {
             this.input = input;
             this.scratch = scratch;
             this.computation = computation;

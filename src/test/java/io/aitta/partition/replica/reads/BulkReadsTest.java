@@ -24,8 +24,8 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.Step;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TurnNumber;
 import io.aitta.storage.rocksdb.Entries;
@@ -276,10 +276,10 @@ class BulkReadsTest {
     private void lockAndWriteJustBeforeEachSnapshot() {
         set("a", "before the transaction");
         before("cachingView", () -> {
-            var lock = Step.newBuilder()
+            var lock = LockRequest.newBuilder()
                     .setTurn(TurnNumber.newBuilder().setTerm(1).setCounter(1))
                     .addKeys(utf8("a"));
-            apply(Operations.encode(Operation.newBuilder().setStep(lock), null));
+            apply(Operations.encode(Operation.newBuilder().setLock(lock), null));
             set("b", "after the transaction");
         });
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));

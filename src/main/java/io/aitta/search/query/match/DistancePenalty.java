@@ -5,13 +5,13 @@ import java.util.List;
 import java.util.function.LongConsumer;
 
 /** Computes Redis's distance penalty: the root of the summed squares of the distances between consecutive words. */
-final class Spread {
+final class DistancePenalty {
 
     private final Positions previous;
     private final Positions current;
 
     /** @param memory is told how many bytes are about to be allocated */
-    Spread(LongConsumer memory) {
+    DistancePenalty(LongConsumer memory) {
         previous = new Positions(memory);
         current = new Positions(memory);
     }

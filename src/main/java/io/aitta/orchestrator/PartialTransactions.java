@@ -8,8 +8,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /** The transactions across partitions that {@code --force-new-cluster} or a failover may keep only in part. */
-public final class HalfTransactions {
-    private HalfTransactions() {}
+public final class PartialTransactions {
+    private PartialTransactions() {}
 
     /** For each table that may have such transactions, {@linkplain AffectedTurns#first the first affected turn}. */
     public static SortedMap<String, TurnNumber> of(ForcedTopology forced) {
@@ -27,11 +27,11 @@ public final class HalfTransactions {
         return firstTurns;
     }
 
-    private static AffectedTurns.Kept keptOf(PartitionInfo group, ForcedTopology forced) {
+    private static AffectedTurns.Survivor keptOf(PartitionInfo group, ForcedTopology forced) {
         var source = forced.sources().get(group.id());
         return source == null
-                ? new AffectedTurns.Kept(null, false)
-                : new AffectedTurns.Kept(
+                ? new AffectedTurns.Survivor(null, false)
+                : new AffectedTurns.Survivor(
                         source.end().turns(),
                         source.isComplete() && source.partition().equals(group.id()));
     }

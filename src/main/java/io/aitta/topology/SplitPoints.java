@@ -7,15 +7,15 @@ import java.util.List;
 import java.util.TreeSet;
 
 /** Where partitions are split: in the middle, at a bucket boundary. Keys are hashed, so that halves the data too. */
-public final class Halving {
+public final class SplitPoints {
     /**
      * The order in which a table's partitions are split to reach a requested partition count: the slot range with the
      * most buckets first, and among equal ranges the one with the lowest slots.
      */
     public static final Comparator<SlotRange> WIDEST_FIRST =
-            Comparator.comparingInt(Halving::buckets).reversed().thenComparingInt(SlotRange::first);
+            Comparator.comparingInt(SplitPoints::buckets).reversed().thenComparingInt(SlotRange::first);
 
-    private Halving() {}
+    private SplitPoints() {}
 
     public static int buckets(SlotRange slots) {
         return slots.lastBucket() - slots.firstBucket() + 1;

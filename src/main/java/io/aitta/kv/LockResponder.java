@@ -7,13 +7,13 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
+import io.aitta.proto.record.v1.LockOutcome;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.SnapshotRow;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.WatchedKey;
 
-/** Reads what the coordinator must know about the keys that a {@link Step} has locked. */
-final class StepResponder {
+/** Reads what the coordinator must know about the keys that a {@link LockRequest} has locked. */
+final class LockResponder {
     /** A larger row is left out. The coordinator asks for the row if an operation reads it. */
     private static final int MAX_ROW_BYTES = 32 << 10;
 
@@ -23,15 +23,15 @@ final class StepResponder {
     private final Deduplicator retries;
     private final Deferral deferral;
 
-    StepResponder(Deduplicator retries, Deferral deferral) {
+    LockResponder(Deduplicator retries, Deferral deferral) {
         this.retries = retries;
         this.deferral = deferral;
     }
 
-    /** The outcome of a Step whose locks are held. The entry's keys must not respect these locks during the call. */
-    StepOutcome.Builder grant(Step step, EntryBuilder entry) {
+    /** The outcome of a lock request whose locks are held. The entry's keys must not respect these locks during the call. */
+    LockOutcome.Builder grant(LockRequest request, EntryBuilder entry) {
         var keys = entry.keys();
-        var outcome = StepOutcome.newBuilder().setStatus(StepOutcome.Status.GRANTED);
+        var outcome = LockOutcome.newBuilder().setStatus(LockOutcome.Status.GRANTED);
         keys.begin(Integer.MAX_VALUE);
         keys.tick();
         outcome.setTimeMicros(keys.readTime())
@@ -40,10 +40,10 @@ final class StepResponder {
                 .setMayHoldCollections(keys.mayHoldCollections());
         keys.rows().growthRejection().ifPresent(outcome::setGrowthRejection);
         keys.following().ifPresent(outcome::setFollowing);
-        step.getWatchedList().forEach(watched -> outcome.addChanged(mayHaveChanged(watched, keys)));
-        addRows(step, keys.rows(), outcome);
+        request.getWatchedList().forEach(watched -> outcome.addChanged(mayHaveChanged(watched, keys)));
+        addRows(request, keys.rows(), outcome);
         keys.rollBack();
-        for (var probe : step.getSessionsList()) {
+        for (var probe : request.getSessionsList()) {
             outcome.addKnownOutcomes(retries.respond(probe.getStamp(), probe.getKeysChecksum(), entry.timestampMillis())
                     .map(UnsafeByteOperations::unsafeWrap)
                     .orElse(ByteString.EMPTY));
@@ -55,15 +55,15 @@ final class StepResponder {
         try {
             return keys.mayHaveChanged(watched);
         } catch (MeteredRows.LimitExceeded | WorkMemory.Exhausted | WrongPartition unknown) {
-            // The Step cannot fail, because it may have applied a write set. An EXEC may always be aborted.
+            // The lock request cannot fail, because it may have applied a write set. An EXEC may always be aborted.
             return true;
         }
     }
 
-    private void addRows(Step step, MeteredRows rows, StepOutcome.Builder outcome) {
+    private void addRows(LockRequest request, MeteredRows rows, LockOutcome.Builder outcome) {
         long bytes = 0;
-        for (int i = 0; i < step.getKeysCount() && bytes < MAX_ROWS_BYTES; i++) {
-            byte[] rowKey = RowLayout.value(step.getKeys(i));
+        for (int i = 0; i < request.getKeysCount() && bytes < MAX_ROWS_BYTES; i++) {
+            byte[] rowKey = RowLayout.value(request.getKeys(i));
             byte[] row;
             try {
                 row = deferral.withoutWaiting(() -> {

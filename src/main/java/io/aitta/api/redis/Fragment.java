@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * The part of a command in one partition, or a whole command at the table's coordinator. It completes with either an
  * outcome or an error.
  */
-public final class Step {
+public final class Fragment {
 
     private static final int SMALL_OUTCOME_BYTES = 256;
 
@@ -51,7 +51,7 @@ public final class Step {
                             "ERR the command has run, but its reply was dropped for lack of memory")))
             .build();
 
-    /** The routes by which the step was planned. */
+    /** The routes by which the fragment was planned. */
     final TableRoutes table;
 
     /** The partition that owns the {@link #slots}, or else the table's coordinator. */
@@ -61,23 +61,23 @@ public final class Step {
 
     final RedisRequest request;
 
-    /** The read operation; null if the step is a write. */
+    /** The read operation; null if the fragment is a write. */
     final @Nullable GetOperation read;
 
     /**
-     * Whether the step is repeated if it {@link #hasLostReply}, so that the coordinator need not log its reply. That includes
+     * Whether the fragment is repeated if it {@link #hasLostReply}, so that the coordinator need not log its reply. That includes
      * any read-only script of a split table, because an undeclared key may lead it to the coordinator.
      */
     final boolean isRepeatable;
 
-    /** The command that this step belongs to; set when the command starts. */
+    /** The command that this fragment belongs to; set when the command starts. */
     @SuppressWarnings("NullAway.Init")
     PendingCommand run;
 
     /** Whether this read may be served together with the reads of other partitions; set when the command starts. */
     boolean joinsOtherPartitions;
 
-    /** The step's result; null while the step is pending, or if it has failed with {@link #error} instead. */
+    /** The fragment's result; null while the fragment is pending, or if it has failed with {@link #error} instead. */
     @Nullable
     Outcome outcome;
 
@@ -90,7 +90,7 @@ public final class Step {
      */
     List<LogPosition> written = List.of();
 
-    public Step(TableRoutes table, SlotRange slots, RedisRequest request, @Nullable GetOperation read) {
+    public Fragment(TableRoutes table, SlotRange slots, RedisRequest request, @Nullable GetOperation read) {
         this.table = table;
         this.slots = slots;
         this.partition = table.idOf(slots);
@@ -99,12 +99,12 @@ public final class Step {
         this.isRepeatable = read != null || table.partitions() > 1 && DataCommands.readsByScript(request);
     }
 
-    /** Whether the step's declared keys belong to several partitions. */
+    /** Whether the fragment's declared keys belong to several partitions. */
     public boolean isForCoordinator() {
         return partition.isCoordinator();
     }
 
-    /** Whether the step is about its partition itself, as TIME is, so that the coordinator cannot run it instead. */
+    /** Whether the fragment is about its partition itself, as TIME is, so that the coordinator cannot run it instead. */
     boolean needsItsPartition() {
         if (isForCoordinator() || request.getTransaction()) {
             return false;
@@ -115,7 +115,7 @@ public final class Step {
                 || !command.hasScript() && definition.keyPositions(command).isEmpty();
     }
 
-    /** The partitions that this step may have changed through the coordinator. */
+    /** The partitions that this fragment may have changed through the coordinator. */
     Stream<PartitionId> lockedForWriting() {
         return outcome == null || !mayWrite()
                 ? Stream.empty()
@@ -126,21 +126,22 @@ public final class Step {
         return written;
     }
 
-    /** Stores what the metrics and the slow log need to know of a command that consists of this step. */
+    /** Stores what the metrics and the slow log need to know of a command that consists of this fragment. */
     void describeIn(RequestContext context) {
         context.setKey(partition, null);
         context.setSlots(slots);
         context.setCommands(request);
     }
 
-    /** @param isRepeatable whether the caller repeats the step if it {@link #hasLostReply} */
+    /** @param isRepeatable whether the caller repeats the fragment if it {@link #hasLostReply} */
     Write write(boolean isRepeatable) {
         var operation = Operation.newBuilder()
                 .setRedis(request)
                 .setIsRepeatable(isRepeatable)
                 .setPacksReply(read != null && read.getMaxReplyBytes() > 0);
         if (slots.equals(SlotRange.ALL) && isForWholeTable()) {
-            // A partition that has split meanwhile must reject the step, instead of running it over its own keys only.
+            // A partition that has split meanwhile must reject the fragment, instead of running it over its own keys
+            // only.
             operation.setSlots(SlotRanges.encode(slots));
         }
         return Write.toKeys(partition, slots, Operations.encode(operation, null))
@@ -153,8 +154,8 @@ public final class Step {
     }
 
     /** The same read, with newer routes. */
-    Step in(TableRoutes newer) {
-        var moved = new Step(newer, slots, request, read);
+    Fragment in(TableRoutes newer) {
+        var moved = new Fragment(newer, slots, request, read);
         moved.run = run;
         return moved;
     }
@@ -213,12 +214,12 @@ public final class Step {
     }
 
     /**
-     * The error to report for the command if this step has failed; otherwise null. If another of the command's steps
+     * The error to report for the command if this fragment has failed; otherwise null. If another of the command's fragments
      * may have written, a rejection is reported as an unknown outcome, because the command may have partly run.
      */
     @Nullable
-    ApiException errorAmong(List<Step> steps) {
-        return error != null && !error.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten)
+    ApiException errorAmong(List<Fragment> fragments) {
+        return error != null && !error.isOutcomeUnknown() && fragments.stream().anyMatch(Fragment::mayHaveWritten)
                 ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
                 : error;
     }
@@ -229,7 +230,7 @@ public final class Step {
     }
 
     /**
-     * Charges a large outcome to the memory budget while it waits for the other steps of its group. If the connection
+     * Charges a large outcome to the memory budget while it waits for the other fragments of its group. If the connection
      * closes meanwhile, the outcome is dropped to free the memory.
      */
     void holdOutcome() {
@@ -240,7 +241,7 @@ public final class Step {
     }
 
     Outcome outcome() {
-        return requireNonNull(outcome, "the step is pending or has failed");
+        return requireNonNull(outcome, "the fragment is pending or has failed");
     }
 
     boolean isPending() {
@@ -260,7 +261,7 @@ public final class Step {
                 && (error == null ? outcome().hasRedis() && !isError(outcome().getRedis()) : error.isOutcomeUnknown());
     }
 
-    /** The reply of a step that has completed. Throws its error. */
+    /** The reply of a fragment that has completed. Throws its error. */
     RedisReply reply() {
         if (error != null) {
             throw Errors.of(error);

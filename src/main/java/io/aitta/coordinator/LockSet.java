@@ -12,10 +12,10 @@ import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.proto.record.v1.LockOutcome;
+import io.aitta.proto.record.v1.LockRequest;
 import io.aitta.proto.record.v1.Rows;
 import io.aitta.proto.record.v1.SessionRecord;
-import io.aitta.proto.record.v1.Step;
-import io.aitta.proto.record.v1.StepOutcome;
 import io.aitta.proto.record.v1.WatchedKey;
 import io.aitta.proto.v1.TurnNumber;
 import java.util.Arrays;
@@ -29,10 +29,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What one turn holds in one partition, and what it still needs from there. Needs are added only while the turn waits
- * for nothing. They are then met by at most one Step, followed by any number of reads. Only {@link #proceed} and {@link #reportOutage} use the
+ * for nothing. They are then met by at most one lock request, followed by any number of reads. Only {@link #proceed} and {@link #reportOutage} use the
  * {@link Participant}, so a {@link WaitingAttempt} may call the other methods on its own thread. Not thread-safe.
  */
-final class Holding {
+final class LockSet {
 
     /**
      * A partition keeps its locked keys in its apply state, which it writes with every batch of rows. A turn that needs
@@ -43,7 +43,7 @@ final class Holding {
     private static final int MAX_KEY_BYTES = 64 << 10;
 
     /** What the turn waits for. */
-    private enum Awaits {
+    private enum Pending {
         NOTHING,
         LOCKS,
         ROWS,
@@ -64,7 +64,7 @@ final class Holding {
     private final Map<SessionRecord, ByteString> knownOutcomes = new HashMap<>();
 
     /** The newest response that has granted locks, without its rows; null until then. */
-    private @Nullable StepOutcome grant;
+    private @Nullable LockOutcome grant;
 
     private long lockIndex;
 
@@ -77,7 +77,7 @@ final class Holding {
     /** The size of the locked and the wanted keys. */
     private long keyBytes;
 
-    private Awaits awaits = Awaits.NOTHING;
+    private Pending pending = Pending.NOTHING;
 
     /** When the turn began to wait for the next response. */
     private long sinceNanos;
@@ -95,7 +95,7 @@ final class Holding {
     /** Why the turn asks this partition for nothing more; null if it may. What the turn holds stays valid. */
     private @Nullable Outage outage;
 
-    Holding(Participant participant, SlotRange slots, TurnNumber turn) {
+    LockSet(Participant participant, SlotRange slots, TurnNumber turn) {
         this.turn = turn;
         this.participant = participant;
         this.slots = slots;
@@ -104,7 +104,7 @@ final class Holding {
 
     // ---- needs: each method returns whether the need is met, and otherwise records it -----------------------------
 
-    /** A key that is not locked yet also has its row fetched, unless the Step's response has that row. */
+    /** A key that is not locked yet also has its row fetched, unless the lock request's response has that row. */
     boolean needKey(ByteString key) {
         if (isAllLocked || locked.contains(key)) {
             return true;
@@ -205,11 +205,11 @@ final class Holding {
      */
     Optional<ReadRows> proceed(boolean fetchesRows, long nowNanos) {
         reportOutage();
-        if (!fetchesRows && awaits != Awaits.LOCKS) {
-            awaits = Awaits.NOTHING;
+        if (!fetchesRows && pending != Pending.LOCKS) {
+            pending = Pending.NOTHING;
         }
         // A read may be large, or wait for the disk. It counts against the partition only once it has failed.
-        if ((awaits == Awaits.LOCKS || awaits == Awaits.RETRY) && nowNanos - sinceNanos > participant.waitNanos()) {
+        if ((pending == Pending.LOCKS || pending == Pending.RETRY) && nowNanos - sinceNanos > participant.waitNanos()) {
             participant.markDown("it has not responded for " + (nowNanos - sinceNanos) / 1_000_000 + " ms", nowNanos);
         }
         if (outage == null) {
@@ -218,15 +218,15 @@ final class Holding {
         if (outage != null) {
             forgetWantedLocks();
             wantedRows.clear();
-            awaits = Awaits.NOTHING;
-        } else if (awaits == Awaits.NOTHING && wantsLocks()) {
+            pending = Pending.NOTHING;
+        } else if (pending == Pending.NOTHING && wantsLocks()) {
             participant.want(wantedLocks());
-            awaits = Awaits.LOCKS;
+            pending = Pending.LOCKS;
             sinceNanos = nowNanos;
-        } else if (awaits == Awaits.NOTHING && fetchesRows && !wantedRows.isEmpty()
-                || awaits == Awaits.RETRY && nowNanos - retryAtNanos >= 0) {
-            sinceNanos = awaits == Awaits.RETRY ? sinceNanos : nowNanos;
-            awaits = Awaits.ROWS;
+        } else if (pending == Pending.NOTHING && fetchesRows && !wantedRows.isEmpty()
+                || pending == Pending.RETRY && nowNanos - retryAtNanos >= 0) {
+            sinceNanos = pending == Pending.RETRY ? sinceNanos : nowNanos;
+            pending = Pending.ROWS;
             read = wantedRows.next();
             sent = messageFor(read);
             return Optional.of(sent);
@@ -240,7 +240,7 @@ final class Holding {
     }
 
     /** Adds the response to a read to the copy, unless the partition no longer holds the turn's locks. */
-    void receive(WantedRows.Read rows, Rows response, RowCopy copy, long nowNanos) {
+    void receive(WantedRows.Read rows, Rows response, FetchedRows copy, long nowNanos) {
         if (response.getIsUnlocked()) {
             fail("a later coordinator has released the locks", nowNanos);
         } else {
@@ -266,9 +266,9 @@ final class Holding {
         return wantsAll || !wantedKeys.isEmpty() || !wantedWatches.isEmpty() || !wantedSessions.isEmpty();
     }
 
-    private Step wantedLocks() {
-        var step = Step.newBuilder().addAllWatched(wantedWatches).addAllSessions(wantedSessions);
-        return (wantsAll ? step.setAll(SlotRanges.encode(slots)) : step.addAllKeys(wantedKeys)).build();
+    private LockRequest wantedLocks() {
+        var request = LockRequest.newBuilder().addAllWatched(wantedWatches).addAllSessions(wantedSessions);
+        return (wantsAll ? request.setAll(SlotRanges.encode(slots)) : request.addAllKeys(wantedKeys)).build();
     }
 
     private void forgetWantedLocks() {
@@ -278,48 +278,48 @@ final class Holding {
         wantedSessions.clear();
     }
 
-    void onGranted(Step step, StepOutcome outcome, long index, RowCopy copy) {
-        Invariant.check(awaits == Awaits.LOCKS, "a partition grants locks that the turn does not wait for");
-        locked.addAll(step.getKeysList());
-        isAllLocked |= step.hasAll();
-        for (int i = 0; i < step.getWatchedCount(); i++) {
-            changed.put(step.getWatched(i), outcome.getChanged(i));
+    void onGranted(LockRequest request, LockOutcome outcome, long index, FetchedRows copy) {
+        Invariant.check(pending == Pending.LOCKS, "a partition grants locks that the turn does not wait for");
+        locked.addAll(request.getKeysList());
+        isAllLocked |= request.hasAll();
+        for (int i = 0; i < request.getWatchedCount(); i++) {
+            changed.put(request.getWatched(i), outcome.getChanged(i));
         }
-        for (int i = 0; i < step.getSessionsCount(); i++) {
-            knownOutcomes.put(step.getSessions(i), outcome.getKnownOutcomes(i));
+        for (int i = 0; i < request.getSessionsCount(); i++) {
+            knownOutcomes.put(request.getSessions(i), outcome.getKnownOutcomes(i));
         }
         for (var row : outcome.getRowsList()) {
             copy.put(
                     row.getKey().toByteArray(),
-                    row.getRow().isEmpty() ? RowCopy.ABSENT : row.getRow().toByteArray());
+                    row.getRow().isEmpty() ? FetchedRows.ABSENT : row.getRow().toByteArray());
         }
         grant = outcome.toBuilder().clearRows().build();
         lockIndex = index;
         forgetWantedLocks();
         wantedRows.removeKnown(copy);
-        awaits = Awaits.NOTHING;
+        pending = Pending.NOTHING;
     }
 
     /** @param rows null if the read has failed */
-    void onRead(ReadRows request, @Nullable Rows rows, RowCopy copy, long nowNanos) {
-        if (awaits != Awaits.ROWS || request != sent) {
+    void onRead(ReadRows request, @Nullable Rows rows, FetchedRows copy, long nowNanos) {
+        if (pending != Pending.ROWS || request != sent) {
             return;
         }
         if (rows == null) {
-            awaits = Awaits.RETRY;
+            pending = Pending.RETRY;
             retryAtNanos = nowNanos + Participant.MIN_PAUSE_NANOS;
         } else {
             receive(requireNonNull(read), rows, copy, nowNanos);
-            awaits = Awaits.NOTHING;
+            pending = Pending.NOTHING;
         }
     }
 
     boolean awaitsLocks() {
-        return awaits == Awaits.LOCKS;
+        return pending == Pending.LOCKS;
     }
 
     boolean isWaiting() {
-        return awaits != Awaits.NOTHING;
+        return pending != Pending.NOTHING;
     }
 
     // ---- what the partition has said ------------------------------------------------------------------------------
@@ -330,7 +330,7 @@ final class Holding {
     }
 
     @Nullable
-    StepOutcome grant() {
+    LockOutcome grant() {
         return grant;
     }
 

@@ -31,10 +31,10 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Sends steps to their partitions, and stores in each its outcome or error. Redis clients do not retry after a transient
+ * Sends fragments to their partitions, and stores in each its outcome or error. Redis clients do not retry after a transient
  * error, so reads are retried here until the deadline, and writes by their lanes. The futures never fail. Thread-safe.
  */
-public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
+public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks tasks) {
     private static final Set<ErrorReason> RETRYABLE = Set.of(
             ErrorReason.NO_QUORUM,
             ErrorReason.NO_PRIMARY,
@@ -54,12 +54,12 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
     /**
-     * Runs a group of steps. If the first reads are slow or large, or a key has just changed, the remaining reads are not run,
-     * and stay {@link Step#isPending pending}.
+     * Runs a group of fragments. If the first reads are slow or large, or a key has just changed, the remaining reads are not run,
+     * and stay {@link Fragment#isPending pending}.
      *
      * @param group only reads, only read-only scripts, or only writes. They may be for several partitions, and still keep their order
      */
-    CompletableFuture<Void> runFirst(List<Step> group, ReadLevel level, long deadlineNanos) {
+    CompletableFuture<Void> runFirst(List<Fragment> group, ReadLevel level, long deadlineNanos) {
         var first = group.get(0);
         if (!first.isRead()) {
             return first.isRepeatable ? readThroughLanes(group, deadlineNanos, 0) : write(group, deadlineNanos);
@@ -87,16 +87,16 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                 });
     }
 
-    private static List<Step> leadingOfOnePartition(List<Step> steps) {
+    private static List<Fragment> leadingOfOnePartition(List<Fragment> fragments) {
         int end = 1;
-        while (end < steps.size() && steps.get(end).partition.equals(steps.get(0).partition)) {
+        while (end < fragments.size() && fragments.get(end).partition.equals(fragments.get(0).partition)) {
             end++;
         }
-        return steps.subList(0, end);
+        return fragments.subList(0, end);
     }
 
     /** Divides the first reads, up to one that cannot be divided, or until they have enough keys for a round trip. */
-    private static List<DividedRead> divide(List<Step> reads) {
+    private static List<DividedRead> divide(List<Fragment> reads) {
         var run = new ArrayList<DividedRead>(reads.size());
         for (int gets = 0; run.size() < reads.size() && gets < WatermarkReader.MAX_GETS; ) {
             var divided = reads.get(run.size()).divided();
@@ -110,7 +110,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     }
 
     /** Gives the first reads their outcomes, and returns whether there are any. */
-    private static boolean store(SpanningReply reply, List<Step> reads) {
+    private static boolean store(SpanningReply reply, List<Fragment> reads) {
         var outcomes = reply instanceof SpanningReply.Served served ? served.outcomes() : List.<Outcome>of();
         for (int i = 0; i < outcomes.size(); i++) {
             reads.get(i).outcome = outcomes.get(i);
@@ -119,45 +119,46 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     }
 
     /** Runs all these reads, which may be for different partitions. */
-    public CompletableFuture<Void> readAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
+    public CompletableFuture<Void> readAll(List<Fragment> fragments, ReadLevel level, long deadlineNanos) {
         return CompletableFuture.allOf(
-                steps.stream().collect(Collectors.groupingBy(step -> step.partition)).values().stream()
+                fragments.stream().collect(Collectors.groupingBy(fragment -> fragment.partition)).values().stream()
                         .map(group -> readInOrder(group, level, deadlineNanos))
                         .toArray(CompletableFuture[]::new));
     }
 
     /** Runs reads one partition after the other, so that none shows an older state than the read before it. */
-    private CompletableFuture<Void> readInOrder(List<Step> steps, ReadLevel level, long deadlineNanos) {
-        int end = steps.get(0).isForCoordinator()
+    private CompletableFuture<Void> readInOrder(List<Fragment> fragments, ReadLevel level, long deadlineNanos) {
+        int end = fragments.get(0).isForCoordinator()
                 ? 1
-                : leadingOfOnePartition(steps).size();
-        var first = read(steps.subList(0, end), level, deadlineNanos, false, 0);
-        var rest = steps.subList(end, steps.size());
+                : leadingOfOnePartition(fragments).size();
+        var first = read(fragments.subList(0, end), level, deadlineNanos, false, 0);
+        var rest = fragments.subList(end, fragments.size());
         return rest.isEmpty() ? first : first.thenCompose(done -> readInOrder(rest, level, deadlineNanos));
     }
 
-    private CompletableFuture<Void> write(List<Step> group, long deadlineNanos) {
+    private CompletableFuture<Void> write(List<Fragment> group, long deadlineNanos) {
         try {
-            // A step may wait in its pipeline for any time, so a merge may have paused its table since it was planned.
+            // A fragment may wait in its pipeline for any time, so a merge may have paused its table since it was
+            // planned.
             routing.now().requireInService(group.get(0).table.name());
         } catch (ApiException paused) {
-            group.forEach(step -> step.error = paused);
+            group.forEach(fragment -> fragment.error = paused);
             return CompletableFuture.completedFuture(null);
         }
         var writes = new ArrayList<Write>(group.size());
         var missing = new AtomicInteger();
-        for (var step : group) {
-            var write = step.write(step.isRepeatable);
+        for (var fragment : group) {
+            var write = fragment.write(fragment.isRepeatable);
             writes.add(write);
             missing.addAndGet(write.weight());
         }
         var done = new CompletableFuture<Void>();
         partitions.write(writes, Acknowledgement.QUORUM, deadlineNanos, WritePolicy.KEEP_TRYING, response -> {
-            var step = group.get(response.position());
-            step.onWriteResponse(response);
-            step.explainIfSwitched(routing);
+            var fragment = group.get(response.position());
+            fragment.onWriteResponse(response);
+            fragment.explainIfSwitched(routing);
             if (group.size() > 1) {
-                step.holdOutcome();
+                fragment.holdOutcome();
             }
             if (missing.addAndGet(-response.weight()) == 0) {
                 done.complete(null);
@@ -168,7 +169,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
 
     /** @param group reads of one partition, or reads across partitions, of which only the first may be served */
     private CompletableFuture<Void> read(
-            List<Step> group, ReadLevel level, long deadlineNanos, boolean acceptsPart, int retries) {
+            List<Fragment> group, ReadLevel level, long deadlineNanos, boolean acceptsPart, int retries) {
         boolean spans = group.get(0).isForCoordinator();
         var affected = spans ? group.subList(0, 1) : group;
         Function<Rejection, CompletableFuture<Void>> onRejection = rejection -> {
@@ -188,19 +189,19 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
                 ? readAcross(group, deadlineNanos, onRejection)
                 : readPartition(group, level, deadlineNanos, acceptsPart, onRejection);
         return done.exceptionally(failure -> {
-            affected.forEach(step -> step.error = ApiException.of(failure));
+            affected.forEach(fragment -> fragment.error = ApiException.of(failure));
             return null;
         });
     }
 
     private CompletableFuture<Void> readPartition(
-            List<Step> group,
+            List<Fragment> group,
             ReadLevel level,
             long deadlineNanos,
             boolean acceptsPart,
             Function<Rejection, CompletableFuture<Void>> onRejection) {
         var partition = group.get(0).partition;
-        var gets = Lists.transform(group, step -> requireNonNull(step.read));
+        var gets = Lists.transform(group, fragment -> requireNonNull(fragment.read));
         var response = acceptsPart
                 ? partitions.getFirst(partition, gets, level, deadlineNanos)
                 : partitions.get(partition, gets, level, deadlineNanos);
@@ -216,7 +217,7 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     }
 
     private CompletableFuture<Void> readAcross(
-            List<Step> group, long deadlineNanos, Function<Rejection, CompletableFuture<Void>> onRejection) {
+            List<Fragment> group, long deadlineNanos, Function<Rejection, CompletableFuture<Void>> onRejection) {
         var divided = group.get(0).divided();
         if (divided == null) {
             return readThroughLanes(group, deadlineNanos, 0);
@@ -239,14 +240,15 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
      * A read whose reply was lost is
      * repeated, and so are the reads behind it, which must not show an older state.
      */
-    private CompletableFuture<Void> readThroughLanes(List<Step> group, long deadlineNanos, int retries) {
+    private CompletableFuture<Void> readThroughLanes(List<Fragment> group, long deadlineNanos, int retries) {
         return write(group, deadlineNanos).thenCompose(done -> {
-            var repeated =
-                    group.stream().dropWhile(step -> !step.hasLostReply()).toList();
+            var repeated = group.stream()
+                    .dropWhile(fragment -> !fragment.hasLostReply())
+                    .toList();
             if (repeated.isEmpty() || !hasTimeToRetry(retries, deadlineNanos)) {
                 return CompletableFuture.completedFuture(null);
             }
-            repeated.forEach(Step::forgetResult);
+            repeated.forEach(Fragment::forgetResult);
             return pause(retries).thenCompose(over -> readThroughLanes(repeated, deadlineNanos, retries + 1));
         });
     }
@@ -262,10 +264,11 @@ public record Steps(PartitionAccess partitions, Routing routing, Tasks tasks) {
     }
 
     private CompletableFuture<Void> redirect(
-            List<Step> group, CompletableFuture<TableRoutes> routes, ReadLevel level, long deadlineNanos) {
+            List<Fragment> group, CompletableFuture<TableRoutes> routes, ReadLevel level, long deadlineNanos) {
         return routes.thenComposeAsync(
                 newer -> {
-                    var moved = group.stream().map(step -> step.in(newer)).toList();
+                    var moved =
+                            group.stream().map(fragment -> fragment.in(newer)).toList();
                     // More reads than a pipeline's group are the parts of one command, and have no order.
                     var done = moved.size() > PartitionQueue.MAX_READS
                             ? readAll(moved, level, deadlineNanos)

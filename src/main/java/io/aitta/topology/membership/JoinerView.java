@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  * @param isRemoved whether this node no longer belongs to the cluster, which {@code members} does not show: the other
  *     nodes have removed it, or it has adopted a cluster that replaces this one
  */
-public record Situation(
+public record JoinerView(
         long now, Topology topology, Members members, IncomingCalls.Verdict calls, boolean hasData, boolean isRemoved) {
     /** The nodes of a topology that have an address. */
     static Set<NodeId> nodesOf(Topology topology) {

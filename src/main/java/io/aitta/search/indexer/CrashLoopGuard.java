@@ -13,7 +13,7 @@ import io.aitta.common.Invariant;
  *   start, with MAX_EXITS -------------> SUSPENDED
  * </pre>
  */
-public final class Probation {
+public final class CrashLoopGuard {
 
     /** An exit may have any other cause, such as {@code kill -9}, so one or two prove nothing. */
     public static final int MAX_EXITS = 3;
@@ -47,7 +47,7 @@ public final class Probation {
     private long unstableNanos;
 
     /** @param lastIndex the end of the replica's log, which includes all entries that earlier processes have indexed */
-    public Probation(Exits found, long lastIndex, long nowNanos) {
+    public CrashLoopGuard(Exits found, long lastIndex, long nowNanos) {
         this.lastIndex = lastIndex;
         exits = found.count();
         indexesRevision = found.indexesRevision();

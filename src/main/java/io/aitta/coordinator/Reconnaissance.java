@@ -12,6 +12,6 @@ import java.util.function.IntFunction;
  * @param hints the rows of a partition's replica on this node, which may be unlocked, stale and inconsistent; empty if there
  *     is no such replica. The reader throws {@link RowReader.NotCached} instead of waiting for a disk
  */
-public record Guessing(int tries, IntFunction<Optional<RowReader>> hints) {
+public record Reconnaissance(int tries, IntFunction<Optional<RowReader>> hints) {
     public static final int TRIES = 3;
 }

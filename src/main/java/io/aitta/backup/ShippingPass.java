@@ -30,13 +30,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the changes that follow the end of the log, for one batch, and attaches the tables whose changes are lost. It
- * changes neither the log nor the {@link Backlog}, so a round that fails leaves no trace. Each object reads once.
+ * changes neither the log nor the {@link Backlog}, so a pass that fails leaves no trace. Each object reads once.
  */
-final class ShippingRound {
+final class ShippingPass {
     /**
      * @param followed the tables, with their binlog positions before the changes
      * @param gap present if tables were attached because their changes are lost
-     * @param switches all switches of the log, with those of this round
+     * @param switches all switches of the log, with those of this pass
      * @param behind for each table that was not read to its end, the time until which it is complete
      * @param hasMore whether more changes are known to be waiting
      */
@@ -49,7 +49,7 @@ final class ShippingRound {
             Backlog backlog,
             boolean hasMore) {}
 
-    /** What all rounds of a shipper read from. */
+    /** What all passes of a shipper read from. */
     record Sources(Scope scope, PartitionPoller poller, LoggedIndexes indexes, Consumer<String> warnings) {}
 
     private final Sources sources;
@@ -65,7 +65,7 @@ final class ShippingRound {
     private final long periodMillis;
 
     /**
-     * The tables to back up in this round, by name. {@link #followed} has the same tables, with their binlog
+     * The tables to back up in this pass, by name. {@link #followed} has the same tables, with their binlog
      * positions before this batch.
      */
     private final Map<String, Table> current = new HashMap<>();
@@ -83,7 +83,7 @@ final class ShippingRound {
     private final List<TableSwitch> switches;
     private boolean hasMore;
 
-    ShippingRound(Sources sources, LogWriter log, Backlog backlog, NextBatch batch, boolean attachesAll) {
+    ShippingPass(Sources sources, LogWriter log, Backlog backlog, NextBatch batch, boolean attachesAll) {
         this.sources = sources;
         this.log = log;
         this.backlog = backlog;

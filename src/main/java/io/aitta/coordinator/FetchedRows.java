@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The rows that a turn has received from the partitions, and which absences it knows. The rows are locked, so they
  * stay valid until the turn ends, and a row that was evicted can be fetched again. Not thread-safe.
  */
-final class RowCopy {
+final class FetchedRows {
 
     /** The result of {@link #get} for a row that is known not to exist. Compare it by identity. */
     static final byte[] ABSENT = new byte[0];

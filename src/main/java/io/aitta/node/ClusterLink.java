@@ -68,7 +68,7 @@ record ClusterLink(
                 file.knownCluster().map(KnownCluster::clusterId).orElse(""),
                 view::current,
                 () -> monitor.members().size(),
-                base.replicas().clock()::nanos);
+                base.resources().clock()::nanos);
         var placements = new TopologyPlacements(
                 view::current,
                 view::onDisk,
@@ -123,11 +123,11 @@ record ClusterLink(
                 base.self(),
                 Cluster.get(system).selfMember().uniqueAddress().longUid(),
                 new HealthMonitor.Disks(
-                        base.replicas().resources().stalls()::fault,
+                        base.resources().stalls()::fault,
                         probe::millis,
                         base.sections().health().slowFsync()),
                 ArteryConnections.start(system)::reopen,
-                base.replicas().clock()::nanos);
+                base.resources().clock()::nanos);
         CriticalActors.start(system, ClusterEventListener.create(started), "aitta-cluster-watch", Props.empty());
         return started;
     }

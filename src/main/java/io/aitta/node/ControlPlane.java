@@ -11,6 +11,7 @@ import io.aitta.orchestrator.Orchestrator;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.PrimaryTransfer;
@@ -32,6 +33,7 @@ final class ControlPlane {
     private final NodeId self;
     private final Lifecycle lifecycle;
     private final LocalReplicas replicas;
+    private final Participation participation;
     private final ActorSystem<Void> system;
     private final TopologyView view;
     private final HealthMonitor monitor;
@@ -44,7 +46,8 @@ final class ControlPlane {
         this.data = data;
         this.self = base.self();
         this.lifecycle = base.lifecycle();
-        this.replicas = base.replicas();
+        this.replicas = base.resources().replicas();
+        this.participation = base.resources().participation();
         this.system = link.system();
         this.view = link.view();
         this.monitor = link.monitor();
@@ -86,7 +89,7 @@ final class ControlPlane {
                 base.directory().identity().incarnation(),
                 view::current,
                 link.file(),
-                new RunningReplicas(replicas, base.storage().store()),
+                new RunningReplicas(replicas, participation, base.storage().store()),
                 topology -> ForcedRecovery.ends(base.storage(), topology),
                 () -> afterFailoverPause(this::restartForFailover));
         NodeSystem.spawn(system, agent.behavior(), FailoverAgent.NAME);
@@ -142,9 +145,9 @@ final class ControlPlane {
     private void setFence(Optional<String> why) {
         health.onFence(why);
         if (why.isPresent()) {
-            replicas.fence();
+            participation.fence();
         } else {
-            replicas.liftFence(self);
+            participation.liftFence(self);
         }
     }
 
@@ -213,10 +216,12 @@ final class ControlPlane {
     }
 
     private void startCorruptionRecovery() {
-        base.opened(new CorruptionRecovery(self, base.directory().path(), replicas, link.placements(), data.agents()))
-                .start(
-                        fault -> monitor.report(new Fault(Fault.Kind.CORRUPT, "on node " + self + ", " + fault)),
-                        this::restart);
+        var recovery = base.opened(new CorruptionRecovery(
+                self, base.directory().path(), replicas.unsure(), participation, link.placements(), data.agents()));
+        recovery.start(
+                base.resources().corruption(),
+                fault -> monitor.report(new Fault(Fault.Kind.CORRUPT, "on node " + self + ", " + fault)),
+                this::restart);
     }
 
     private PrimaryTransfer primaryTransfer() {

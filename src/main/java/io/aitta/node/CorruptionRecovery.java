@@ -6,8 +6,9 @@ import io.aitta.node.RebuildCheck.Safe;
 import io.aitta.node.RebuildCheck.Unsafe;
 import io.aitta.node.RebuildCheck.Verdict;
 import io.aitta.partition.agent.NodeAgentClient;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.requests.Placements;
+import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -54,7 +56,8 @@ final class CorruptionRecovery implements AutoCloseable {
     /** The previous rebuild of this data directory; empty if there was none. */
     private final Optional<Rebuild> last;
 
-    private final LocalReplicas replicas;
+    private final Set<PartitionId> unsure;
+    private final Participation participation;
     private final Placements placements;
     private final NodeAgentClient agents;
 
@@ -66,12 +69,19 @@ final class CorruptionRecovery implements AutoCloseable {
 
     private volatile boolean closed;
 
+    /** @param unsure see {@code LocalReplicas.unsure} */
     CorruptionRecovery(
-            NodeId self, Path dataDir, LocalReplicas replicas, Placements placements, NodeAgentClient agents) {
+            NodeId self,
+            Path dataDir,
+            Set<PartitionId> unsure,
+            Participation participation,
+            Placements placements,
+            NodeAgentClient agents) {
         this.self = self;
         this.dataDir = dataDir;
         this.last = Rebuild.lastIn(dataDir);
-        this.replicas = replicas;
+        this.unsure = unsure;
+        this.participation = participation;
         this.placements = placements;
         this.agents = agents;
     }
@@ -82,8 +92,8 @@ final class CorruptionRecovery implements AutoCloseable {
      * @param onFault gets the description of the fault, and again whenever that changes
      * @param restart gets the reason for restarting the node
      */
-    void start(Consumer<String> onFault, Consumer<String> restart) {
-        replicas.resources().corruption().whenFound(cause -> {
+    void start(Corruption corruption, Consumer<String> onFault, Consumer<String> restart) {
+        corruption.whenFound(cause -> {
             var thread = new Thread(() -> run(cause, onFault, restart), "aitta-corruption-recovery");
             thread.setDaemon(true);
             thread.start();
@@ -132,11 +142,11 @@ final class CorruptionRecovery implements AutoCloseable {
                     + recent.get().plus(MIN_INTERVAL) + ". Its disk or memory may be failing: replace the node");
         }
         var verdict = askPeers();
-        if (verdict instanceof Safe && !replicas.isSuspended()) {
-            replicas.suspend();
+        if (verdict instanceof Safe && !participation.isSuspended()) {
+            participation.suspend();
             verdict = askPeers();
             if (verdict instanceof Unsafe) {
-                replicas.resume();
+                participation.resume();
             }
         }
         return verdict;
@@ -179,7 +189,7 @@ final class CorruptionRecovery implements AutoCloseable {
     /** The partitions for which this node may have live data, mapped to the nodes that hold them. */
     private Map<PartitionId, List<NodeId>> holders() {
         var partitions = new HashSet<>(placements.heldBy(self));
-        partitions.addAll(replicas.unsure());
+        partitions.addAll(unsure);
         partitions.removeIf(placements::isGone);
         var holders = new HashMap<PartitionId, List<NodeId>>();
         partitions.forEach(partition -> holders.put(partition, placements.holdersOf(partition)));

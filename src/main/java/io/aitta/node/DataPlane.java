@@ -1,11 +1,15 @@
 package io.aitta.node;
 
 import io.aitta.api.pubsub.PubSub;
+import io.aitta.common.HeapShare;
 import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.replica.LogWiring;
 import io.aitta.partition.replica.RaftTransport;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaWiring;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.ExpirySweeper;
+import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.remote.RequestTransport;
@@ -13,6 +17,7 @@ import io.aitta.partition.replica.retention.Checkpointer;
 import io.aitta.partition.replica.snapshot.ClientDelays;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.replica.snapshot.SnapshotServer;
+import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
@@ -28,54 +33,55 @@ public record DataPlane(
         PartitionRouter router,
         NodeRpcClient calls,
         PubSub pubSub,
-        ReplicaContext context,
+        ReplicaWiring wiring,
         ActorRef<ReplicaHost.Command> host) {
 
     public static DataPlane start(Environment environment, DataPlaneOptions options, DataPlaneServices services) {
         var self = environment.self();
         var system = environment.system();
-        var replicas = environment.replicas();
+        var resources = environment.resources();
+        var replicas = resources.replicas();
+        var clock = resources.clock();
         var health = environment.health();
         var data = environment.network().data();
         var placements = services.placements();
 
-        var requests = new RequestTransport(data, replicas, environment.entities()::tell);
+        var requests = new RequestTransport(data, replicas, clock, environment.entities()::tell);
         var calls = new NodeRpcClient(self, health, system);
         replicas.onLost(calls::lost);
-        var bulkReads = new BulkReads(replicas, options.scans(), system, services.searches());
-        var router = new PartitionRouter(
-                self,
+        var bulkReads = new BulkReads(
                 replicas,
-                placements,
-                requests,
-                bulkReads,
-                calls,
-                environment.disk().store().workMemory(),
-                services.onLaneBug());
-        var onReplicaThreads = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
+                resources.coldReads(),
+                clock,
+                resources.stalls(),
+                options.scans(),
+                system,
+                services.searches());
+        var router = newRouter(environment, services, requests, bulkReads, calls);
+        var onReplicaThreads = Props.empty().withDispatcherFromConfig(Replica.DISPATCHER);
         var responses = CriticalActors.start(system, router.behavior(), "partition-router", onReplicaThreads);
         requests.start(router.setResponseHandler(responses), router::connectionLost);
-        var pubSub = PubSub.start(
-                system, data, health, ReplicaContext.BULK_DISPATCHER, replicas.clock(), placements::isGone);
-        replicas.handlePublicationsWith(pubSub.committed());
-        var snapshots = startSnapshots(environment, options.snapshots());
+        var pubSub = PubSub.start(system, data, health, Replica.BULK_DISPATCHER, clock, placements::isGone);
+        var snapshotLimits = snapshotLimits(environment, options.snapshots());
+        var snapshots = startSnapshots(environment, snapshotLimits);
         // This starts the network, so it comes after all listeners of the data transport.
-        var raft = RaftTransport.start(replicas, health, environment.network());
+        var raft = startRaft(environment);
 
         var disk = environment.disk();
-        disk.onSpaceChecked(raft::report);
-        var context = new ReplicaContext(
+        var wiring = new ReplicaWiring(
                 self,
-                replicas,
+                resources,
                 placements,
-                new ReplicaContext.Tuning(
-                        options.replication(), environment.random(), options.limits(), options.snapshots()),
-                new ReplicaContext.Storage(disk.store(), disk.binlogs(), bulkReads),
-                new ReplicaContext.Peers(health, requests, raft, snapshots),
+                services.cluster(),
+                new ReplicaWiring.Tuning(options.replication(), environment.random(), options.limits(), snapshotLimits),
+                new ReplicaWiring.Storage(disk.store(), disk.binlogs(), bulkReads),
+                new ReplicaWiring.Peers(health, requests, raft, snapshots),
                 services.observers());
         startBackgroundTasks(environment, options, router);
-        var host = NodeSystem.spawn(system, ReplicaHost.create(context, environment.entities()), "replica-host");
-        return new DataPlane(router, calls, pubSub, context, host);
+        var entities = services.entities().apply(new LogWiring(wiring, router, pubSub.committed()));
+        var host =
+                NodeSystem.spawn(system, new HostWiring(wiring).host(environment.entities(), entities), "replica-host");
+        return new DataPlane(router, calls, pubSub, wiring, host);
     }
 
     /** Starts and removes replicas. Call it whenever the placements may have changed. */
@@ -84,30 +90,86 @@ public record DataPlane(
     }
 
     public NodeAgentClient agents() {
-        return new NodeAgentClient(context.self(), calls);
+        return new NodeAgentClient(wiring.self(), calls);
+    }
+
+    private static PartitionRouter newRouter(
+            Environment environment,
+            DataPlaneServices services,
+            RequestTransport requests,
+            BulkReads bulkReads,
+            NodeRpcClient calls) {
+        var resources = environment.resources();
+        return new PartitionRouter(
+                environment.self(),
+                resources.replicas(),
+                resources.clock(),
+                resources.stalls(),
+                resources.roundTrips(),
+                resources.counters(),
+                services.placements(),
+                requests,
+                bulkReads,
+                calls,
+                environment.disk().store().workMemory(),
+                services.onLaneBug());
+    }
+
+    private static RaftTransport startRaft(Environment environment) {
+        var resources = environment.resources();
+        var raft = new RaftTransport(
+                environment.self(),
+                resources.replicas(),
+                resources.participation(),
+                resources.clock(),
+                resources.stalls(),
+                resources.roundTrips(),
+                resources.disks(),
+                environment.health()::nodes,
+                environment.network()::send);
+        raft.start(environment.health(), environment.network());
+        environment.disk().onSpaceChecked(raft::report);
+        return raft;
+    }
+
+    private static SnapshotLimits snapshotLimits(Environment environment, SnapshotSettings settings) {
+        var resources = environment.resources();
+        var disk = environment.disk();
+        var threads = environment.system().dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
+        var clients = new ClientDelays(resources.clock(), resources.counters(), disk::journalBusyNanos, threads);
+        return new SnapshotLimits(settings, disk::hasSpaceForSnapshot, clients);
     }
 
     private static SnapshotTransport startSnapshots(Environment environment, SnapshotLimits limits) {
         var system = environment.system();
-        var replicas = environment.replicas();
-        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
-        limits.yieldTo(new ClientDelays(replicas.resources(), environment.disk()::journalBusyNanos, replicaThreads));
-        limits.limitBy(environment.disk()::hasSpaceForSnapshot);
+        var resources = environment.resources();
+        var replicas = resources.replicas();
+        long heapBytes = resources.heap().limitBytes(HeapShare.SNAPSHOTS);
         var server = NodeSystem.spawn(
-                system, SnapshotServer.create(replicas::get, replicas.resources(), limits), "snapshot-server");
+                system, SnapshotServer.create(replicas::get, resources.clock(), heapBytes, limits), "snapshot-server");
         return SnapshotTransport.start(environment.network().data(), environment.health(), server::tell);
     }
 
     private static void startBackgroundTasks(
             Environment environment, DataPlaneOptions options, PartitionRouter router) {
         var system = environment.system();
-        var replicas = environment.replicas();
+        var resources = environment.resources();
+        var replicas = resources.replicas();
         var disk = environment.disk();
         var store = disk.store();
-        replicas.resources().stalls().start(environment.self(), system, disk::journalBusyNanos, options.stallLimit());
+        resources.stalls().start(environment.self(), system, disk::journalBusyNanos, options.stallLimit());
         Checkpointer.start(
-                system, store, replicas, disk.retention(), options.checkpointInterval(), options.checkpointBytes());
-        replicas.resources().pacer().start(system, store);
-        NodeSystem.spawn(system, ExpirySweeper.create(replicas, router, options.sweeper()), "expiry-sweeper");
+                system,
+                store,
+                replicas,
+                resources.clock(),
+                resources.counters().bytesApplied()::sum,
+                disk.retention(),
+                options.checkpointInterval(),
+                options.checkpointBytes());
+        resources.pacer().start(system, store);
+        var sweeper =
+                ExpirySweeper.create(replicas, resources.clock(), resources.coldReads(), router, options.sweeper());
+        NodeSystem.spawn(system, sweeper, "expiry-sweeper");
     }
 }

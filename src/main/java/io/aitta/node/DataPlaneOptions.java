@@ -1,13 +1,13 @@
 package io.aitta.node;
 
 import io.aitta.config.Settings;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.host.ReplicaSettings;
 import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.retention.Checkpointer;
-import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.raft.RaftConfig;
 import java.time.Duration;
 
@@ -19,8 +19,8 @@ import java.time.Duration;
  */
 public record DataPlaneOptions(
         RaftConfig replication,
-        ReplicaContext.ReplicaLimits limits,
-        SnapshotLimits snapshots,
+        ReplicaLimits limits,
+        SnapshotSettings snapshots,
         ScanSettings scans,
         SweeperSettings sweeper,
         Duration checkpointInterval,
@@ -30,7 +30,7 @@ public record DataPlaneOptions(
         return new DataPlaneOptions(
                 replica.replication(),
                 replica.limits(),
-                SnapshotLimits.read(settings),
+                SnapshotSettings.read(settings),
                 ScanSettings.read(settings),
                 SweeperSettings.read(settings),
                 replica.checkpointInterval(),

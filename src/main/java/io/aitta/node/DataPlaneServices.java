@@ -1,17 +1,25 @@
 package io.aitta.node;
 
 import io.aitta.partition.replica.BulkReader;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.ClusterFacts;
+import io.aitta.partition.replica.LogWiring;
+import io.aitta.partition.replica.ReplicaWiring;
+import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.requests.Placements;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * What the data plane uses of the node's other parts.
  *
+ * @param entities {@code HostWiring::entities}, unless a test plants bugs in the replicas
  * @param onLaneBug is told each bug that a lane has logged and survived
  */
 public record DataPlaneServices(
         Placements placements,
+        Supplier<ClusterFacts> cluster,
         BulkReader searches,
-        ReplicaContext.Observers observers,
+        ReplicaWiring.Observers observers,
+        Function<LogWiring, ReplicaHost.EntityFactory> entities,
         Consumer<RuntimeException> onLaneBug) {}

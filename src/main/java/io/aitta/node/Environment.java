@@ -2,7 +2,7 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.health.HealthMonitor;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.transport.PeerNetwork;
 import io.aitta.raft.Jitter;
@@ -13,13 +13,13 @@ import org.apache.pekko.actor.typed.ActorSystem;
  * and files. The simulator passes virtual ones, and so runs the same wiring from a seed.
  *
  * @param system has the executors and the timers
- * @param replicas still empty; has the clock, the heap budget and the I/O threads, which the disk needs before any replica does
+ * @param resources has the clock, the heap budget and the I/O threads
  * @param health gets its heartbeats from the network, and its members from Pekko Cluster or a model of it
  * @param entities Cluster Sharding or a model of it
  */
 public record Environment(
         ActorSystem<Void> system,
-        LocalReplicas replicas,
+        NodeResources resources,
         Jitter random,
         PeerNetwork network,
         HealthMonitor health,

@@ -9,9 +9,6 @@ import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.RegionFailover;
-import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.proto.v1.BackupProblem;
-import io.aitta.proto.v1.RecordBackupRequest;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -26,6 +23,7 @@ record Frontend(
         TopologyMessageCache messages,
         Routing tables,
         AdmissionControl admission,
+        BackupReports backups,
         HealthChecks health) {
     static Frontend open(
             NodeBase base, ClusterLink link, DataPlane data, CompletableFuture<OrchestratorClient> orchestrator) {
@@ -38,6 +36,7 @@ record Frontend(
         }));
         var messages = base.opened(new TopologyMessageCache(
                 link.view(), link.monitor(), link.addresses().forgotten()));
+        var backups = new BackupReports(base.resources().clock()::millis);
         var services = new AdminServiceFactory(
                 link.view(),
                 messages,
@@ -48,7 +47,7 @@ record Frontend(
                 data.router(),
                 settings.limits(),
                 OrchestratorSettings.splits(settings.config()),
-                report -> noteBackupProgress(base.replicas(), report));
+                backups::add);
         var admin = services.create(orchestrator, regionFailover(link, data));
         var tables = new Routing(messages);
         var admission = new AdmissionControl(settings.limits());
@@ -57,6 +56,8 @@ record Frontend(
                 base.self(),
                 link.system(),
                 data,
+                link.placements(),
+                base.resources().heap(),
                 tables,
                 admin,
                 services.createLoads(orchestrator),
@@ -65,17 +66,7 @@ record Frontend(
                 health);
         var servers = Servers.open(settings, security, backend, base.lifecycle());
         var ports = servers.ports(link.port(), link.peers().port());
-        return new Frontend(servers, ports, messages, tables, admission, health);
-    }
-
-    private static void noteBackupProgress(LocalReplicas replicas, RecordBackupRequest report) {
-        var progress = replicas.backupProgress().toBuilder()
-                .setReportedMillis(replicas.clock().millis());
-        // The report of a gap has the time of the last full backup instead.
-        if (report.getProblem() != BackupProblem.BACKUP_PROBLEM_GAP) {
-            progress.setShippedMillis(report.getStartedMillis());
-        }
-        replicas.publish(progress.build());
+        return new Frontend(servers, ports, messages, tables, admission, backups, health);
     }
 
     private static RegionFailover regionFailover(ClusterLink link, DataPlane data) {

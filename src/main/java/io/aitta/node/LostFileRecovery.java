@@ -15,6 +15,7 @@ import io.aitta.health.Fault;
 import io.aitta.health.HealthMonitor;
 import io.aitta.storage.files.CurrentFile;
 import io.aitta.storage.files.LiveFiles;
+import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -67,6 +68,7 @@ final class LostFileRecovery implements AutoCloseable {
             "node.json");
 
     private final NodeBase base;
+    private final Corruption corruption;
     private final Path notice;
     private final MetadataFiles metadata;
     private final CurrentFile current;
@@ -79,6 +81,8 @@ final class LostFileRecovery implements AutoCloseable {
     /** Supplies the cluster version that is on disk. */
     private volatile IntSupplier clusterVersion = () -> 0;
 
+    private volatile String noticeText = "";
+
     /** Describes the last loss that a check has found; empty if there was none, or if the files are restored. */
     @GuardedBy("this")
     private Optional<String> lastLoss = Optional.empty();
@@ -88,6 +92,7 @@ final class LostFileRecovery implements AutoCloseable {
 
     private LostFileRecovery(NodeBase base) throws IOException {
         this.base = base;
+        this.corruption = base.resources().corruption();
         var storage = base.storage();
         Path dataDir = base.directory().path();
         Path journalDir = requireNonNull(Iterables.getLast(storage.directories()));
@@ -132,6 +137,11 @@ final class LostFileRecovery implements AutoCloseable {
         thread.start();
     }
 
+    /** A notice for operators about files that the node has lost; empty if there is none. */
+    String notice() {
+        return noticeText;
+    }
+
     private synchronized void check(HealthMonitor health) {
         if (closing.getCount() == 0) {
             return;
@@ -139,9 +149,7 @@ final class LostFileRecovery implements AutoCloseable {
         try {
             if (findLost(false).isEmpty()) {
                 renameSegments();
-                base.replicas()
-                        .publishLostFiles(
-                                Files.exists(notice) ? Files.readString(notice).strip() : "");
+                noticeText = Files.exists(notice) ? Files.readString(notice).strip() : "";
             } else if (!base.lifecycle().isStopping()) {
                 onLoss(health);
             }
@@ -187,10 +195,7 @@ final class LostFileRecovery implements AutoCloseable {
         }
         if (store.findLost(true).containsAll(lost) && !store.canRestore(lost)) {
             // The store would not open again. While the node runs, the rest of its data can still be exported.
-            base.replicas()
-                    .resources()
-                    .corruption()
-                    .report("the store", describe(lost) + "; the store would not open after a restart");
+            corruption.report("the store", describe(lost) + "; the store would not open after a restart");
             return;
         }
         String message = describe(lost) + "; node " + base.self() + " restarts to restore its files";

@@ -1,5 +1,7 @@
 package io.aitta.node;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.common.base.Throwables;
 import io.aitta.api.redis.push.KeyspaceEvents;
 import io.aitta.common.HeapShare;
@@ -12,16 +14,20 @@ import io.aitta.kv.EvaluatorWarmUp;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.partition.replica.ClusterFacts;
-import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.ReplicaWiring;
+import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.transport.PeerConnections;
 import io.aitta.search.service.SearchService;
+import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.topology.Topology;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.cluster.typed.Cluster;
@@ -45,10 +51,11 @@ final class Node implements AutoCloseable {
         lifecycle = base.lifecycle();
         lostFiles = LostFileRecovery.open(base);
         var link = ClusterLink.open(base);
-        var disk = new NodeDisk(base);
-        var data = startDataPlane(base, link, disk, orchestrator);
+        var cluster = followClusterFacts(base, link);
+        var disk = new NodeDisk(base, cluster);
+        var data = startDataPlane(base, link, disk, cluster, orchestrator);
         frontend = Frontend.open(base, link, data, orchestrator);
-        new Reporting(base, link, disk, data, frontend).start();
+        new Reporting(base, link, disk, data, frontend, lostFiles).start();
         orchestrator.complete(ControlPlane.start(base, link, disk.monitor(), data, frontend));
         lostFiles.ifPresent(recovery -> recovery.start(link));
         warmUpInACluster(link);
@@ -90,14 +97,23 @@ final class Node implements AutoCloseable {
     }
 
     private static DataPlane startDataPlane(
-            NodeBase base, ClusterLink link, NodeDisk disk, CompletableFuture<OrchestratorClient> orchestrator) {
-        var observers = new ReplicaContext.Observers(
+            NodeBase base,
+            ClusterLink link,
+            NodeDisk disk,
+            Supplier<ClusterFacts> cluster,
+            CompletableFuture<OrchestratorClient> orchestrator) {
+        var observers = new ReplicaWiring.Observers(
                 (partition, term) ->
                         orchestrator.thenAccept(client -> client.reportPrimary(partition, term, base.self())),
                 base.metrics().replicas());
-        var services = new DataPlaneServices(link.placements(), startSearch(base, link.system()), observers, bug -> {});
-        base.lifecycle().endDespiteStuckReplica(base.replicas().resources().stalls()::fault);
-        base.opened(link.view().subscribe(topology -> tellReplicas(base.replicas(), topology)));
+        var services = new DataPlaneServices(
+                link.placements(),
+                cluster,
+                startSearch(base, link.system()),
+                observers,
+                HostWiring::entities,
+                bug -> {});
+        base.lifecycle().endDespiteStuckReplica(base.resources().stalls()::fault);
         var data =
                 DataPlane.start(environment(base, link, disk), base.sections().dataPlane(), services);
         base.opened(link.view().subscribeOnDisk(topology -> data.review()));
@@ -108,14 +124,14 @@ final class Node implements AutoCloseable {
         var system = link.system();
         var identity = new PeerConnections.Identity(
                 base.settings().node().host(), base.directory().identity().incarnation(), link.view()::current);
-        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
+        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
         return new Environment(
                 system,
-                base.replicas(),
+                base.resources(),
                 bound -> ThreadLocalRandom.current().nextLong(bound),
                 link.peers().network(identity, link.monitor(), replicaThreads),
                 link.monitor(),
-                new ReplicaEntities(system, base.self()),
+                new ReplicaEntities(system, base.self(), link.monitor()),
                 disk);
     }
 
@@ -124,9 +140,13 @@ final class Node implements AutoCloseable {
         // In a large heap, the row cache leaves much of its share unused, and need not shrink for the indexes.
         long unused = Math.max(
                 0, HeapShare.ROW_CACHE.bytes() - base.sections().replica().rowCacheBytes());
+        var resources = base.resources();
         var search = base.opened(new SearchService(
                 base.directory().path().resolve("search"),
-                base.replicas(),
+                resources.replicas(),
+                resources.clock(),
+                () -> resources.disks().of(base.self()) == DiskSpace.ENOUGH,
+                resources.heap(),
                 store,
                 bytes -> store.lendRowCache(Math.max(0, bytes - unused))));
         var threads = system.dispatchers().lookup(DispatcherSelector.blocking());
@@ -134,11 +154,16 @@ final class Node implements AutoCloseable {
         return search;
     }
 
-    private static void tellReplicas(LocalReplicas replicas, Topology topology) {
-        long lastBackupMillis = topology.lastBackup()
-                .map(backup -> backup.getStartedMillis())
-                .orElse(replicas.cluster().lastBackupMillis());
-        replicas.publish(new ClusterFacts(KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis));
+    private static Supplier<ClusterFacts> followClusterFacts(NodeBase base, ClusterLink link) {
+        var facts = new AtomicReference<>(ClusterFacts.UNKNOWN);
+        base.opened(link.view().subscribe(topology -> facts.updateAndGet(before -> factsOf(topology, before))));
+        return () -> requireNonNull(facts.get());
+    }
+
+    private static ClusterFacts factsOf(Topology topology, ClusterFacts before) {
+        long lastBackupMillis =
+                topology.lastBackup().map(backup -> backup.getStartedMillis()).orElse(before.lastBackupMillis());
+        return new ClusterFacts(KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis);
     }
 
     /** In a cluster, a node that has never evaluated a write may be given a busy primary at any time. */

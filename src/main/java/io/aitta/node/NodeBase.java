@@ -1,5 +1,6 @@
 package io.aitta.node;
 
+import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.config.ClusterVersionFile;
 import io.aitta.config.DataDirectory;
@@ -11,9 +12,12 @@ import io.aitta.metrics.Tracing;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.OrchestratorSettings;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.host.ReplicaSettings;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.security.Security;
+import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.topology.Topology;
 import java.nio.file.Path;
 import java.util.Collections;
@@ -33,7 +37,7 @@ record NodeBase(
         Lifecycle lifecycle,
         Security security,
         Metrics metrics,
-        LocalReplicas replicas,
+        NodeResources resources,
         NodeStorage storage,
         StartupState startupState) {
     /** The sections of the settings that {@link Settings} does not validate. They are read before storage is opened. */
@@ -74,8 +78,11 @@ record NodeBase(
         var sections = Sections.read(settings);
         var forced = new ForcedRecovery(settings, directory);
         var metrics = lifecycle.opened(new Metrics(sections.metrics(), Tracing.of(settings, self), self));
-        var replicas = new LocalReplicas();
-        var storage = lifecycle.opened(NodeStorage.open(settings, directory, metrics.journal(), replicas));
+        var corruption = new Corruption();
+        var storage = lifecycle.opened(NodeStorage.open(settings, directory, metrics.journal(), corruption));
+        var coldReads =
+                new ColdReads(storage.store().diskLatency(), sections.replica().ioThreads());
+        var resources = NodeResources.create(new NodeClock(), new HeapBudget(), coldReads, corruption);
         preparation.accept(storage);
         lifecycle.onAbort(storage.store()::skipFlushAtClose);
         var startupState = new StartupState(
@@ -83,11 +90,11 @@ record NodeBase(
                 storage.hasData(),
                 storage.markOrphanedBinlogs(),
                 reserveOf(sections.health(), storage));
-        if (startupState.hasOrphanedBinlogs()) {
-            replicas.suspend();
+        if (startupState.hasOrphanedBinlogs() || storage.isScratch()) {
+            resources.participation().suspend();
         }
         return new NodeBase(
-                settings, sections, directory, lifecycle, security, metrics, replicas, storage, startupState);
+                settings, sections, directory, lifecycle, security, metrics, resources, storage, startupState);
     }
 
     NodeId self() {

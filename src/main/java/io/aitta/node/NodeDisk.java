@@ -1,6 +1,7 @@
 package io.aitta.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.storage.journal.Binlogs;
@@ -11,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** The real disks of a node: its storage, and the monitor of the free space. Thread-safe. */
 final class NodeDisk implements Disk {
@@ -25,7 +27,7 @@ final class NodeDisk implements Disk {
     @GuardedBy("this")
     private Optional<DiskSpace> lastChecked = Optional.empty();
 
-    NodeDisk(NodeBase base) {
+    NodeDisk(NodeBase base, Supplier<ClusterFacts> cluster) {
         this.base = base;
         this.storage = base.storage();
         long reserveBytes = base.startupState().reserveBytes();
@@ -33,7 +35,8 @@ final class NodeDisk implements Disk {
         var settings = base.sections().replica().retention();
         var budget = new RetentionBudget(settings, storage, reserveBytes);
         var compactor = new LowSpaceCompactor(storage, reserveBytes);
-        retention = new BinlogRetention(base.replicas(), budget, settings.keepAge());
+        var resources = base.resources();
+        retention = new BinlogRetention(resources.replicas(), resources.clock(), cluster, budget, settings.keepAge());
         monitor = base.opened(
                 new DiskMonitor(storage.store(), storage.directories(), minFreeBytes, reserveBytes, space -> {
                     publish(space);
@@ -91,7 +94,7 @@ final class NodeDisk implements Disk {
         long free = monitor.bytesAboveReserve();
         boolean sharesDisk = storage.journal().binlogs().isOnLocalDisk()
                 && storage.journalDisk().equals(base.directory().path());
-        long yielding = Math.max(0, base.replicas().retention().getRetainedBytes() - RetentionSettings.MIN_BYTES);
+        long yielding = Math.max(0, retention.lastReport().getRetainedBytes() - RetentionSettings.MIN_BYTES);
         return free >= 0 && sharesDisk ? free + yielding : free;
     }
 }

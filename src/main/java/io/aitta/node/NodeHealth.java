@@ -4,6 +4,8 @@ import io.aitta.api.http.HealthChecks;
 import io.aitta.common.NodeId;
 import io.aitta.common.Release;
 import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.flow.StuckReplicas;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import java.util.Optional;
 
@@ -14,6 +16,8 @@ final class NodeHealth {
     private final DiskMonitor disk;
     private final Rejoin rejoin;
     private final NodeId self;
+    private final LocalReplicas replicas;
+    private final StuckReplicas stuck;
     private final TopologyPlacements placements;
     private final NodeProbes probes;
 
@@ -27,6 +31,8 @@ final class NodeHealth {
         this.disk = disk;
         this.rejoin = rejoin;
         this.self = base.self();
+        this.replicas = base.resources().replicas();
+        this.stuck = base.resources().stalls().stuck();
         this.placements = link.placements();
         this.probes = new NodeProbes(this::state, base.sections().health());
     }
@@ -82,7 +88,6 @@ final class NodeHealth {
 
     private NodeProbes.State state() {
         var journal = base.storage().journal();
-        var replicas = base.replicas();
         return new NodeProbes.State(
                 base.lifecycle().isStopping(),
                 link.hasJoined() ? Optional.empty() : Optional.of(joinProblem),
@@ -97,6 +102,6 @@ final class NodeHealth {
                 disk.trouble(),
                 disk.busyNanos(),
                 disk.needsReopening(),
-                replicas.resources().stalls().stuck().reportedNanos());
+                stuck.reportedNanos());
     }
 }

@@ -14,7 +14,9 @@ import io.aitta.health.Fault;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.resources.ReplicaCounters;
+import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.NodeState;
@@ -158,7 +160,7 @@ final class NodeMeters {
     }
 
     /** The number of this node's replicas by role and state. */
-    void ofReplicas(LocalReplicas replicas) {
+    void ofReplicas(LocalReplicas replicas, ElectionQueue elections) {
         role(replicas, "primary", LocalReplica::isPrimary);
         role(
                 replicas,
@@ -186,15 +188,15 @@ final class NodeMeters {
                 "aitta.snapshots.in.progress",
                 "Snapshots that replicas of this node are fetching",
                 replica -> replica.gauges().isReceivingSnapshot());
-        recoveryQueue(replicas, "election", node -> node.resources().elections().waiting());
+        recoveryQueue(elections, "election", ElectionQueue::waiting);
         recoveryQueue(replicas, "replay", node -> node.pendingStarts().queuedReplays());
     }
 
-    private void recoveryQueue(LocalReplicas replicas, String work, ToDoubleFunction<LocalReplicas> length) {
+    private <T> void recoveryQueue(T queue, String work, ToDoubleFunction<T> length) {
         gauge(
                 "aitta.recovery.queue",
                 "Replicas of this node that wait for their turn, by the work that they wait to do",
-                replicas,
+                queue,
                 length,
                 "work",
                 work);
@@ -211,27 +213,27 @@ final class NodeMeters {
     }
 
     /** The disk space for the binlogs of tables, as of the last checkpoint. */
-    void ofRetention(LocalReplicas replicas) {
-        gauge("aitta.binlog.budget.bytes", "Disk space that the binlogs may take", replicas, all -> all.retention()
+    void ofRetention(BinlogRetention retention) {
+        gauge("aitta.binlog.budget.bytes", "Disk space that the binlogs may take", retention, all -> all.lastReport()
                 .getBudgetBytes());
         gauge(
                 "aitta.binlog.retained.bytes",
                 "Size of the entries that the binlogs retain",
-                replicas,
-                all -> all.retention().getRetainedBytes());
+                retention,
+                all -> all.lastReport().getRetainedBytes());
         gauge(
                 "aitta.binlog.needed.bytes",
                 "Retained entries that replicas which lag, or the next incremental backup, still need",
-                replicas,
-                all -> all.retention().getNeededBytes());
+                retention,
+                all -> all.lastReport().getNeededBytes());
         gauge(
                 "aitta.snapshots.slowing.writes",
                 "Receivers of this node's snapshots for which writes are slowed down",
-                replicas,
-                all -> all.retention().getCatchUpsList().stream()
+                retention,
+                all -> all.lastReport().getCatchUpsList().stream()
                         .filter(catchUp -> catchUp.getWriteLimit() > 0)
                         .count());
-        FunctionCounter.builder("aitta.binlog.readers.lost", replicas, all -> all.retention()
+        FunctionCounter.builder("aitta.binlog.readers.lost", retention, all -> all.lastReport()
                         .getLostReaders())
                 .description("Times that a replica or the next incremental backup has lost its place in a binlog")
                 .register(registry);

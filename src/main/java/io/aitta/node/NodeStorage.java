@@ -14,9 +14,7 @@ import io.aitta.config.Settings;
 import io.aitta.lua.LuaLibrary;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.orchestrator.ClusterFile;
-import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.StoppedReplicas;
-import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.host.ReplicaSettings;
 import io.aitta.storage.journal.Journal;
@@ -59,7 +57,7 @@ final class NodeStorage implements AutoCloseable {
     private final Settings settings;
     private final NodeId self;
     private final JournalMetrics metrics;
-    private final LocalReplicas replicas;
+    private final Corruption corruption;
     private final Path dataDir;
     private final Path journalDir;
     private final Path storeDir;
@@ -69,11 +67,11 @@ final class NodeStorage implements AutoCloseable {
     private RocksStore store;
 
     @SuppressWarnings("NullAway.Init") // open sets the journal and the store. If it fails, only close is called.
-    private NodeStorage(Settings settings, DataDirectory directory, JournalMetrics metrics, LocalReplicas replicas) {
+    private NodeStorage(Settings settings, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
         this.settings = settings;
         this.self = directory.identity().nodeId();
         this.metrics = metrics;
-        this.replicas = replicas;
+        this.corruption = corruption;
         String ownJournalDir = settings.section("aitta.journal").string("dir");
         dataDir = directory.path();
         journalDir = ownJournalDir.isEmpty() ? dataDir.resolve("journal") : LocalPaths.of(ownJournalDir);
@@ -82,14 +80,13 @@ final class NodeStorage implements AutoCloseable {
     }
 
     /**
-     * @param replicas receives reports of corruption, from now on
+     * @param corruption receives reports of corruption, from now on
      * @throws JournalException if the journal cannot be opened; if it is corrupt, only on a node without peers
      * @throws StoreException likewise for the store
      * @throws ResourceUnavailableException if the binlogs are missing
      */
-    static NodeStorage open(
-            Settings settings, DataDirectory directory, JournalMetrics metrics, LocalReplicas replicas) {
-        var storage = new NodeStorage(settings, directory, metrics, replicas);
+    static NodeStorage open(Settings settings, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
+        var storage = new NodeStorage(settings, directory, metrics, corruption);
         try {
             Directories.delete(storage.scratchDir);
             Rebuild.pendingIn(directory.path()).ifPresent(storage::setAside);
@@ -179,10 +176,7 @@ final class NodeStorage implements AutoCloseable {
             if (Corruption.evidenceIn(failure).isEmpty() || !hasPeers()) {
                 throw failure;
             }
-            replicas.resources()
-                    .corruption()
-                    .check(failure instanceof StoreException ? "the store" : "the journal", failure);
-            replicas.suspend();
+            corruption.check(failure instanceof StoreException ? "the store" : "the journal", failure);
             closeAfter(failure);
             open(
                     journalConfig(scratchDir.resolve("journal"))
@@ -197,7 +191,7 @@ final class NodeStorage implements AutoCloseable {
 
     private void open(Config journalConfig, Path storeDirectory) {
         var sizes = ReplicaSettings.read(settings);
-        journal = Journal.open(journalConfig, metrics, replicas.resources().corruption());
+        journal = Journal.open(journalConfig, metrics, corruption);
         LuaLibrary.setFallbackDirectory(storeDirectory);
         store = RocksStore.open(
                 storeDirectory,
@@ -205,8 +199,7 @@ final class NodeStorage implements AutoCloseable {
                 sizes.writeBufferBytes(),
                 sizes.rowCacheBytes(),
                 settings.executionTime(),
-                replicas.resources().corruption());
-        replicas.resources().setColdReads(new ColdReads(store.diskLatency(), sizes.ioThreads()));
+                corruption);
     }
 
     private Config journalConfig(Path directory) {

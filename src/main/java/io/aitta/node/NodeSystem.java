@@ -11,7 +11,7 @@ import io.aitta.config.ResourceUnavailableException;
 import io.aitta.health.ClusterMembers;
 import io.aitta.orchestrator.ClusterJoiner;
 import io.aitta.orchestrator.Inviter;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.security.NodeTls;
 import java.net.BindException;
@@ -111,7 +111,7 @@ final class NodeSystem {
     static <T> ActorRef<T> spawn(ActorSystem<Void> system, Behavior<T> behavior, String name) {
         String dispatcher = name.equals(ClusterJoiner.NAME) || name.equals(Inviter.NAME)
                 ? "pekko.actor.default-dispatcher"
-                : ReplicaContext.BULK_DISPATCHER;
+                : Replica.BULK_DISPATCHER;
         return CriticalActors.watched(
                 system,
                 Adapter.spawn(

@@ -2,14 +2,22 @@ package io.aitta.node;
 
 import io.aitta.common.HeapShare;
 import io.aitta.partition.agent.NodeAgent;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.resources.RoleLog;
 import io.aitta.proto.record.v1.MembershipReport;
+import io.aitta.proto.record.v1.NodeReport;
 import java.time.Duration;
+import java.util.Optional;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 
 /** The part of a node that reports on the other parts: to other nodes through the {@link NodeAgent}, and to Prometheus. */
-record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data, Frontend frontend) {
+record Reporting(
+        NodeBase base,
+        ClusterLink link,
+        NodeDisk disk,
+        DataPlane data,
+        Frontend frontend,
+        Optional<LostFileRecovery> lostFiles) {
     void start() {
         var gauges = new StorageGauges(disk.store(), base.directory().path(), frontend.admission());
         measureHeap();
@@ -19,28 +27,42 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
     }
 
     private void summarizeRoleChanges() {
-        var roleLog = base.replicas().resources().roleLog();
+        var roleLog = base.resources().roleLog();
         var system = link.system();
         system.scheduler().scheduleWithFixedDelay(RoleLog.TICK, RoleLog.TICK, roleLog::tick, system.executionContext());
         system.classicSystem().registerOnTermination((Runnable) roleLog::flush);
     }
 
     private void startAgent(StorageGauges gauges) {
+        var resources = base.resources();
         var parts = new NodeAgent.Parts(
                 base.self(),
-                base.replicas(),
+                resources.replicas(),
+                resources.participation(),
+                resources.counters(),
+                resources.heap(),
                 disk.store(),
                 disk.binlogs(),
                 link.view()::current,
-                data.context().tuning().snapshots(),
+                data.wiring().tuning().snapshots(),
                 disk.monitor()::disks,
                 disk::bytesForReplicas,
                 base.metrics(),
                 gauges,
                 base.security()::certificates,
-                base.security()::report,
-                this::membership);
+                this::conditions);
         NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
+    }
+
+    private NodeReport conditions() {
+        return NodeReport.newBuilder()
+                .setSecurity(base.security().report())
+                .setMembership(membership())
+                .setRetention(disk.retention().lastReport())
+                .setBackup(frontend.backups().progress())
+                .setLostFiles(lostFiles.map(LostFileRecovery::notice).orElse(""))
+                .setCorrupt(base.resources().corruption().isFound())
+                .build();
     }
 
     private MembershipReport membership() {
@@ -54,7 +76,7 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
     private void measureHeap() {
         var store = base.storage().store();
         var clients = frontend.admission().memory();
-        var heap = base.replicas().resources().heap();
+        var heap = base.resources().heap();
         heap.measure(HeapShare.CLIENTS, clients.limit(), clients::used);
         heap.measure(HeapShare.ROW_CACHE, base.sections().replica().rowCacheBytes(), store::rowCacheBytes);
         heap.measure(HeapShare.LARGE_READS, HeapShare.LARGE_READS.bytes(), store::largeReadBytes);
@@ -65,7 +87,8 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
 
     /** Registers the metrics that are derived from node state. The others are recorded at their call sites. */
     private void registerMeters(StorageGauges gauges) {
-        var replicas = base.replicas();
+        var resources = base.resources();
+        var replicas = resources.replicas();
         var storage = base.storage();
         var metrics = base.metrics();
         var metricsSettings = base.sections().metrics();
@@ -73,6 +96,7 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
         var sources = new SampledMeters.Sources(
                 base.self(),
                 replicas,
+                resources.coldReads(),
                 data.agents(),
                 storage.store(),
                 binlogs::databaseBytes,
@@ -83,13 +107,14 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
         frontend.servers().redis().ifPresent(meters::ofRedis);
         meters.ofCertificates(base.security()::certificates);
         meters.ofSecurityFiles(base.security()::report);
-        meters.ofReplicas(replicas);
-        meters.ofLanes(replicas.resources().counters());
-        meters.ofRetention(replicas);
+        meters.ofReplicas(replicas, resources.elections());
+        meters.ofLanes(resources.counters());
+        meters.ofRetention(disk.retention());
         new SearchMeters(metrics.registry(), replicas).register();
-        meters.ofHeap(replicas.resources().heap());
+        meters.ofHeap(resources.heap());
         meters.ofTopology(link.view());
-        meters.ofBackups(link.view(), () -> replicas.backupProgress().getShippedMillis(), replicas.clock()::millis);
+        meters.ofBackups(
+                link.view(), () -> frontend.backups().progress().getShippedMillis(), resources.clock()::millis);
         base.opened(link.view().subscribe(meters::countEndedMoves));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         link.system()
@@ -98,8 +123,6 @@ record Reporting(NodeBase base, ClusterLink link, NodeDisk disk, DataPlane data,
                         Duration.ofMillis(100),
                         metricsSettings.sample(),
                         sampled::sample,
-                        link.system()
-                                .dispatchers()
-                                .lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER)));
+                        link.system().dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER)));
     }
 }

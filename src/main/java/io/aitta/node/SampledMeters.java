@@ -6,6 +6,7 @@ import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.storage.rocksdb.Store;
@@ -44,6 +45,7 @@ final class SampledMeters {
     record Sources(
             NodeId self,
             LocalReplicas replicas,
+            ColdReads coldReads,
             NodeAgentClient agents,
             Store store,
             Supplier<CompletionStage<Long>> journalBytes,
@@ -163,7 +165,7 @@ final class SampledMeters {
 
     /** Registers the metrics of reads from disk. They are cheap, so they are read at each scrape instead of sampled. */
     private void ofColdReads() {
-        var cold = sources.replicas.resources().coldReads();
+        var cold = sources.coldReads;
         gauge(
                 "aitta.store.disk.slow",
                 "1 while requests that miss the caches are set aside, because reads wait for the disk",

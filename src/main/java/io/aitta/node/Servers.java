@@ -20,6 +20,7 @@ import io.aitta.api.redis.NodeServices;
 import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.api.scripts.ScriptRegistry;
+import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.config.ConfigException;
 import io.aitta.config.ExternalSettings;
@@ -27,8 +28,9 @@ import io.aitta.config.RedisSettings;
 import io.aitta.config.Settings;
 import io.aitta.config.SettingsReport;
 import io.aitta.metrics.Metrics;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.host.CriticalActors;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.watch.ChangeTails;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.Loads;
@@ -57,6 +59,8 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
             NodeId self,
             ActorSystem<Void> system,
             DataPlane data,
+            Placements placements,
+            HeapBudget heap,
             Routing tables,
             Function<Call, Admin> admin,
             Function<Call, Loads> loads,
@@ -80,12 +84,8 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
         var keyBrowser = new KeyBrowser(router, scripts, node.tables(), settings.limits());
         var settingsReport = new SettingsReport(settings.config());
         var logLevels = new LogLevels();
-        var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
-        var changes = new ChangeTails(
-                router,
-                data.context().placements(),
-                bulk,
-                data.context().replicas().resources().heap());
+        var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
+        var changes = new ChangeTails(router, node.placements(), bulk, node.heap());
         var clients = NodeSystem.startForClients(settings.config());
         lifecycle.opened(() -> NodeSystem.stop(clients));
         lifecycle.onAbort(clients::terminate);

@@ -143,7 +143,7 @@ public final class FailoverAgent {
         ByteString newer = known.epoch().value() > get.knownEpoch()
                 ? ByteString.copyFrom(TopologyCodec.encode(known))
                 : ByteString.EMPTY;
-        var local = replicas.replicas();
+        var local = replicas.participation();
         boolean isPassive = !hasStartedReplicas() || local.isFenced() || local.isSuspended();
         var directory = new Directory(incarnation, known.clusterId());
         ends(known).thenAccept(ends -> {
@@ -202,7 +202,7 @@ public final class FailoverAgent {
             file.storeSuccessor(successor);
             successorId = successor.clusterId();
             // If the lost region returns now, it must get no vote and no acknowledgement from this node.
-            replicas.replicas().suspend();
+            replicas.participation().suspend();
             LOG.warn("Failover: this node moves from cluster {} to cluster {}", own, successorId);
             restart.run();
         }

@@ -292,6 +292,21 @@ class LayersTest {
                 .check(aitta);
     }
 
+    /** A class that is handed one of these records can reach every service of its node. */
+    @Test
+    void onlyTheWiringKnowsAllServicesOfANode() {
+        String wiring = "io\\.aitta\\.partition\\.replica\\..*(NodeResources|Wiring)(\\$.*)?";
+        noClasses()
+                .that()
+                .resideOutsideOfPackage("io.aitta.node")
+                .and()
+                .haveNameNotMatching(wiring)
+                .should()
+                .dependOnClassesThat()
+                .haveNameMatching(wiring)
+                .check(aitta);
+    }
+
     /** The packages that serve requests, watchers and other nodes use the replicas. The replicas do not use them. */
     @Test
     void replicasDoNotDependOnTheirCallers() {

@@ -15,6 +15,7 @@ import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.agent.TestReports;
 import io.aitta.partition.replica.FakePlacements;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.Participation;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.Role;
@@ -34,6 +35,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -50,7 +52,7 @@ class CorruptionRecoveryTest {
     @TempDir
     Path dataDir;
 
-    private final LocalReplicas replicas = new LocalReplicas();
+    private final Participation participation = new Participation(new LocalReplicas());
     private final Map<NodeId, NodeReport> peers = new HashMap<>();
     private Membership members = Membership.ofVoters(N1, N2, N3);
     private boolean serving = true;
@@ -146,7 +148,7 @@ class CorruptionRecoveryTest {
     void theDecisionIsDurableAndTheReplicasStaySuspended() {
         assertThat(recovery().attempt(NOW)).isEmpty();
         assertThat(Rebuild.pendingIn(dataDir)).contains(new Rebuild(NOW, Map.of(PARTITION, TERM)));
-        assertThat(replicas.isSuspended()).isTrue();
+        assertThat(participation.isSuspended()).isTrue();
     }
 
     @Test
@@ -156,7 +158,7 @@ class CorruptionRecoveryTest {
             throw new AssertionError("the replicas were suspended");
         };
         assertThat(recovery().attempt(NOW)).isPresent();
-        assertThat(replicas.isSuspended()).isFalse();
+        assertThat(participation.isSuspended()).isFalse();
     }
 
     @Test
@@ -164,15 +166,15 @@ class CorruptionRecoveryTest {
         whileSuspended = () -> reports(N3, Role.ROLE_SECONDARY, 8, false);
         assertThat(recovery().attempt(NOW)).isPresent();
         assertThat(Rebuild.pendingIn(dataDir)).isEmpty();
-        assertThat(replicas.isSuspended()).isFalse();
+        assertThat(participation.isSuspended()).isFalse();
     }
 
     @Test
     void replicasWhoseDataCouldNotBeOpenedAreNeverResumed() {
-        replicas.suspend();
+        participation.suspend();
         peers.remove(N3);
         assertThat(recovery().attempt(NOW)).isPresent();
-        assertThat(replicas.isSuspended()).isTrue();
+        assertThat(participation.isSuspended()).isTrue();
     }
 
     /** The failed write may have reached the disk, so a vote given now could be forgotten. */
@@ -181,7 +183,7 @@ class CorruptionRecoveryTest {
         var inTheWay = Files.createDirectory(dataDir.resolve("rebuild.pending.new"));
         var recovery = recovery();
         assertThat(recovery.attempt(NOW).orElseThrow()).contains("cannot write to " + dataDir);
-        assertThat(replicas.isSuspended()).isTrue();
+        assertThat(participation.isSuspended()).isTrue();
         Files.delete(inTheWay);
         assertThat(recovery.attempt(NOW)).isEmpty();
     }
@@ -217,13 +219,13 @@ class CorruptionRecoveryTest {
             }
 
             private <T> CompletionStage<T> respond(Supplier<T> response) {
-                if (replicas.isSuspended()) {
+                if (participation.isSuspended()) {
                     whileSuspended.run();
                 }
                 return CompletableFuture.completedFuture(response.get());
             }
         };
-        return new CorruptionRecovery(N1, dataDir, replicas, new FakePlacements(), agents);
+        return new CorruptionRecovery(N1, dataDir, Set.of(), participation, new FakePlacements(), agents);
     }
 
     private Verdict verdict() {

@@ -10,9 +10,9 @@ import io.aitta.config.DataDirectory;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.config.Settings;
 import io.aitta.metrics.JournalMetrics;
-import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.OfflineJournal;
+import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.Planted;
 import java.io.IOException;
@@ -126,6 +126,6 @@ class NodeStorageTest {
     }
 
     private static NodeStorage open(DataDirectory directory) {
-        return NodeStorage.open(Settings.of(Map.of()), directory, JournalMetrics.none(), new LocalReplicas());
+        return NodeStorage.open(Settings.of(Map.of()), directory, JournalMetrics.none(), new Corruption());
     }
 }

@@ -8,6 +8,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.health.FakeHealth;
 import io.aitta.orchestrator.RegionFailover.Outcome;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.Participation;
 import io.aitta.partition.replica.RunningReplicas;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -89,7 +90,8 @@ class RegionFailoverTest {
 
     /** Starts the agent of w1, on which no replica runs. */
     private void startAgent(String incarnation, Function<Topology, Map<PartitionId, ReplicaEnd>> onDisk) {
-        var replicas = new RunningReplicas(new LocalReplicas(), null);
+        var none = new LocalReplicas();
+        var replicas = new RunningReplicas(none, new Participation(none), null);
         var file = new ClusterFile(directory);
         kit.spawn(
                 new FailoverAgent(W1, incarnation, () -> topology, file, replicas, onDisk, () -> {}).behavior(),

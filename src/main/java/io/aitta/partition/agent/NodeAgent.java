@@ -1,6 +1,7 @@
 package io.aitta.partition.agent;
 
 import com.google.common.base.Ascii;
+import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -13,18 +14,17 @@ import io.aitta.metrics.Metrics;
 import io.aitta.metrics.ProcessResources;
 import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
-import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Participation;
+import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaGauges;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.proto.record.v1.LoadReport;
-import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.NodeSample;
 import io.aitta.proto.record.v1.ReplicaReport;
-import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import io.aitta.proto.v1.HeapShareUsage;
 import io.aitta.proto.v1.NodeVitals;
@@ -131,10 +131,14 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * @param holdings supplies the part of the {@link LoadReport} that describes what the node holds, such as its
      *     tables and disk usage; may block briefly on the disk
      * @param certificates {@link io.aitta.security.Security#certificates}
+     * @param conditions the fields of every report that other parts of the node supply, such as security and backups
      */
     public record Parts(
             NodeId self,
             LocalReplicas replicas,
+            Participation participation,
+            ReplicaCounters counters,
+            HeapBudget heap,
             Store store,
             Binlogs binlogs,
             Supplier<Topology> topology,
@@ -144,8 +148,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Metrics metrics,
             Supplier<LoadReport> holdings,
             Supplier<List<CertificateExpiry>> certificates,
-            Supplier<SecurityReport> security,
-            Supplier<MembershipReport> membership) {}
+            Supplier<NodeReport> conditions) {}
 
     /** In characters, so that a report fits into a message even if all of its replicas have broken an invariant. */
     private static final int MAX_INVARIANT_LENGTH = 300;
@@ -168,12 +171,18 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         this.node = node;
         this.self = node.self();
         this.replicas = node.replicas();
-        var dispatcher = context.getSystem().settings().config().getConfig(ReplicaContext.DISPATCHER);
-        this.usage = new UsageMeter(node, RoundExecutor.Configurator.threads(dispatcher));
+        var dispatcher = context.getSystem().settings().config().getConfig(Replica.DISPATCHER);
+        this.usage = new UsageMeter(
+                replicas,
+                node.store(),
+                node.topology(),
+                node.metrics(),
+                node.bytesAboveReserve(),
+                RoundExecutor.Configurator.threads(dispatcher));
         this.digester = context.spawn(
                 ReplicaDigester.create(replicas, node.snapshotLimits()),
                 "digester",
-                DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+                DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         onSample();
         timers.startTimerWithFixedDelay(Sample.INSTANCE, SAMPLE);
     }
@@ -193,8 +202,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         long now = System.nanoTime();
         load.sample(
                 now,
-                replicas.resources().counters().writesOrdered().sum(),
-                replicas.resources().counters().readsServed().sum());
+                node.counters().writesOrdered().sum(),
+                node.counters().readsServed().sum());
         usage.sample(now);
         node.metrics().liveHeap().sample();
         traffic.sample(now, node.metrics().requests());
@@ -264,7 +273,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private CompletableFuture<Optional<Declined>> submit(ReplicaCommand command) {
         var replica = command.primary().equals(self) ? replicas.get(command.partition()) : null;
-        if (replica == null || replica.status().isEmpty() || replicas.isSuspended()) {
+        if (replica == null
+                || replica.status().isEmpty()
+                || node.participation().isSuspended()) {
             return CompletableFuture.completedFuture(Optional.of(
                     new Declined(command, "node " + self + " has no running replica of " + command.partition())));
         }
@@ -285,14 +296,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     private Behavior<Command> onStatus(GetStatus ask) {
         NodeQuery query = ask.query();
-        var report = NodeReport.newBuilder()
-                .setVitals(vitals())
-                .setSecurity(node.security().get())
-                .setMembership(node.membership().get())
-                .setRetention(replicas.retention())
-                .setBackup(replicas.backupProgress())
-                .setLostFiles(replicas.lostFiles())
-                .setCorrupt(replicas.resources().corruption().isFound());
+        var report = node.conditions().get().toBuilder().setVitals(vitals());
         report.putAllExpiryLagMillis(largest(ReplicaGauges::expiryLagMillis))
                 .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));
         putIndexes(report);
@@ -333,7 +337,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .setHeapLiveBytes(node.metrics().liveHeap().bytes())
                 .setHeapMaxBytes(HeapShare.heapBytes())
                 .setLongGcPauseMillis(node.metrics().longGcPauseMillis())
-                .setFenced(replicas.isFenced())
+                .setFenced(node.participation().isFenced())
                 .addAllCertificates(node.certificates().get())
                 .setEpoch(node.topology().get().epoch().value());
         node.disks().get().forEach(disk -> vitals.addDisksBuilder()
@@ -368,10 +372,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     /** Builds the node's load report. The stage completes on another thread, when the size of the journal is known. */
     private CompletionStage<LoadReport> load() {
         var report = node.holdings().get().toBuilder().putAllTraffic(traffic.traffic());
-        replicas.resources()
-                .counters()
-                .primaryTransfers()
-                .forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
+        node.counters().primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
         var runtime = Runtime.getRuntime();
         var status = report.getStatusBuilder()
                 .setResponded(true)
@@ -405,8 +406,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return Stream.of(HeapShare.values())
                 .map(share -> HeapShareUsage.newBuilder()
                         .setName(share.label())
-                        .setUsedBytes(replicas.resources().heap().usedBytes(share))
-                        .setLimitBytes(replicas.resources().heap().limitBytes(share))
+                        .setUsedBytes(node.heap().usedBytes(share))
+                        .setLimitBytes(node.heap().limitBytes(share))
                         .build())
                 .toList();
     }
@@ -432,10 +433,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var report = ReplicaReport.newBuilder();
         var state = report.getStateBuilder().setKnown(true).setFailed(status == null);
         Optional.ofNullable(replica)
-                .flatMap(LocalReplica::brokenInvariant)
+                .flatMap(running -> running.progress().brokenInvariant())
                 .ifPresent(what -> report.setBrokenInvariant(Ascii.truncate(what, MAX_INVARIANT_LENGTH, "...")));
         if (replica == null || status == null) {
-            state.setStarting(replica == null ? !replicas.isSuspended() : replica.isStarting());
+            state.setStarting(replica == null ? !node.participation().isSuspended() : replica.isStarting());
             return report.build();
         }
         replica.gauges().snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())

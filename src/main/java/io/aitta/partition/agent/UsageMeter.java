@@ -8,12 +8,16 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.metrics.Metrics;
 import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.record.v1.PrimaryUsage;
 import io.aitta.proto.record.v1.UsageReport;
+import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.reconciler.ClusterUsage;
 import io.aitta.topology.reconciler.IndexReadiness;
@@ -24,6 +28,8 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -45,7 +51,11 @@ public final class UsageMeter {
      */
     private static final double FREE_THREAD = 0.75;
 
-    private final NodeAgent.Parts node;
+    private final LocalReplicas replicas;
+    private final Store store;
+    private final Supplier<Topology> topology;
+    private final Metrics metrics;
+    private final LongSupplier bytesAboveReserve;
     private final int replicaThreads;
 
     /**
@@ -54,14 +64,24 @@ public final class UsageMeter {
      */
     private double idleCores;
 
-    UsageMeter(NodeAgent.Parts node, int replicaThreads) {
-        this.node = node;
+    UsageMeter(
+            LocalReplicas replicas,
+            Store store,
+            Supplier<Topology> topology,
+            Metrics metrics,
+            LongSupplier bytesAboveReserve,
+            int replicaThreads) {
+        this.replicas = replicas;
+        this.store = store;
+        this.topology = topology;
+        this.metrics = metrics;
+        this.bytesAboveReserve = bytesAboveReserve;
         this.replicaThreads = replicaThreads;
     }
 
     /** Samples the load of the replicas and the CPUs. Call it about once a second. */
     void sample(long nowNanos) {
-        node.replicas().all().forEach(replica -> replica.load().tick(nowNanos));
+        replicas.all().forEach(replica -> replica.load().tick(nowNanos));
         if (ManagementFactory.getOperatingSystemMXBean() instanceof OperatingSystemMXBean system) {
             double load = system.getCpuLoad();
             // An unknown load is negative or NaN.
@@ -76,11 +96,11 @@ public final class UsageMeter {
             // Read the slots before the sizes. Otherwise a split in between would report the size of the whole
             // partition for half of its slots.
             var owned = new HashMap<LocalReplica, SlotRange>();
-            node.replicas().all().stream()
+            replicas.all().stream()
                     .filter(LocalReplica::isPrimary)
                     .forEach(replica ->
                             owned.put(replica, SlotRanges.of(replica.store().applyState())));
-            sizes = node.store().replicaBytes();
+            sizes = store.replicaBytes();
             report.putAllPrimaries(primaries(owned, sizes));
             sizes = withIndexes(sizes, report);
         } catch (StoreException failure) {
@@ -93,14 +113,13 @@ public final class UsageMeter {
                 .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_REPLICAS)
                 .forEach(size -> report.putReplicaBytes(size.getKey().encoded(), size.getValue()));
-        Optional.ofNullable(node.topology().get())
-                .ifPresent(
-                        topology -> new CrossPartitionReports(node.metrics().crossPartition(), topology).addTo(report));
+        Optional.ofNullable(topology.get())
+                .ifPresent(topology -> new CrossPartitionReports(metrics.crossPartition(), topology).addTo(report));
         long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
-        double busyThreads = node.replicas().all().stream()
+        double busyThreads = replicas.all().stream()
                 .mapToDouble(replica -> replica.load().busy())
                 .sum();
-        return report.setBytesAboveReserve(node.bytesAboveReserve().getAsLong())
+        return report.setBytesAboveReserve(bytesAboveReserve.getAsLong())
                 .setStoredBytes(stored)
                 .setIdleCore(idleCores >= 1 && replicaThreads - busyThreads >= FREE_THREAD)
                 .build();
@@ -109,7 +128,7 @@ public final class UsageMeter {
     /** Reports the readiness of search indexes, and adds their files to the sizes: a moved replica builds them again. */
     private Map<PartitionId, Long> withIndexes(Map<PartitionId, Long> rowBytes, UsageReport.Builder report) {
         var sizes = new HashMap<>(rowBytes);
-        for (var replica : node.replicas().all()) {
+        for (var replica : replicas.all()) {
             replica.indexes().ifPresent(indexes -> {
                 sizes.merge(replica.id(), indexes.getDiskBytes(), Long::sum);
                 report.putIndexesUnreadyMillis(replica.id().encoded(), indexes.getUnreadyMillis());
@@ -136,7 +155,7 @@ public final class UsageMeter {
                 .setFirstSlot(slots.first())
                 .setLastSlot(slots.last())
                 .setBytes(bytes)
-                .setLargestBucketBytes(needsBuckets ? node.store().largestBucketBytes(replica.id()) : 0)
+                .setLargestBucketBytes(needsBuckets ? store.largestBucketBytes(replica.id()) : 0)
                 .setBusy(replica.load().busy());
         // The load of a coordinator does not depend on where its keys are.
         replica.load().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
@@ -147,7 +166,7 @@ public final class UsageMeter {
     }
 
     private boolean isSharded(PartitionId id) {
-        return Optional.ofNullable(node.topology().get())
+        return Optional.ofNullable(topology.get())
                 .flatMap(topology -> topology.table(id.table()))
                 .map(TableInfo::isSharded)
                 .orElse(true);

@@ -10,7 +10,7 @@ import java.util.Set;
  *     backup needs the entries since then, so the binlogs try to retain them
  */
 public record ClusterFacts(Set<String> tablesAnnouncingExpired, long lastBackupMillis) {
-    static final ClusterFacts UNKNOWN = new ClusterFacts(Set.of(), 0);
+    public static final ClusterFacts UNKNOWN = new ClusterFacts(Set.of(), 0);
 
     public ClusterFacts {
         tablesAnnouncingExpired = Set.copyOf(tablesAnnouncingExpired);

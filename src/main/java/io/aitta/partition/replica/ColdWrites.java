@@ -72,6 +72,7 @@ final class ColdWrites implements Deferral {
     }
 
     private final LocalReplica local;
+    private final ColdReads coldReads;
     private final TimeLimit timeLimit;
 
     /** The operations that each connection last had deferred. The I/O thread that finishes the last one removes them. */
@@ -80,18 +81,15 @@ final class ColdWrites implements Deferral {
     /** Whether the last {@link #prepareSessions} has started a load. */
     private boolean hasLoadedSessions;
 
-    ColdWrites(LocalReplica local, TimeLimit timeLimit) {
+    ColdWrites(LocalReplica local, ColdReads coldReads, TimeLimit timeLimit) {
         this.local = local;
+        this.coldReads = coldReads;
         this.timeLimit = timeLimit;
-    }
-
-    private ColdReads coldReads() {
-        return local.resources().coldReads();
     }
 
     @Override
     public boolean isDiskSlow() {
-        return coldReads().isDiskSlow();
+        return coldReads.isDiskSlow();
     }
 
     @Override
@@ -105,14 +103,15 @@ final class ColdWrites implements Deferral {
 
     @Override
     public <T> T withoutWaiting(Supplier<T> evaluation) {
-        return coldReads().withoutWaiting(evaluation);
+        return coldReads.withoutWaiting(evaluation);
     }
 
     @Override
     public BooleanSupplier loadInBackground(byte[] operation) {
         var hasEnded = new AtomicBoolean();
         var trials = List.of(trialOf(operation, local.trials()));
-        local.loadRows(trials, priorityOf(operation), LoadTime.within(timeLimit), () -> hasEnded.set(true));
+        coldReads.load(
+                local.rowSource(), trials, priorityOf(operation), LoadTime.within(timeLimit), () -> hasEnded.set(true));
         return hasEnded::get;
     }
 
@@ -190,7 +189,7 @@ final class ColdWrites implements Deferral {
         loads.compute(connection, (same, old) -> unlessFinished(all));
         if (!added.isEmpty()) {
             var lane = write.replyTo();
-            local.loadRows(List.copyOf(added), priorityOf(added.get(0).operation), time, () -> {
+            coldReads.load(local.rowSource(), List.copyOf(added), priorityOf(added.get(0).operation), time, () -> {
                 added.forEach(Requested::onFinished);
                 if (loads.computeIfPresent(connection, (same, current) -> unlessFinished(current)) == null) {
                     afterIndexerLag(() -> lane.tell(new Replica.Loaded(local.id(), connection.number())));
@@ -214,7 +213,7 @@ final class ColdWrites implements Deferral {
     }
 
     private Trial trialOf(byte[] operation, Trials factory) {
-        return factory.ofWrite(operation, timeLimit.nanos(), coldReads().memory());
+        return factory.ofWrite(operation, timeLimit.nanos(), coldReads.memory());
     }
 
     private static Priority priorityOf(byte[] operation) {
@@ -229,7 +228,7 @@ final class ColdWrites implements Deferral {
         hasLoadedSessions = !hasLoadedSessions && !areSessionsCached();
         if (hasLoadedSessions) {
             local.isLoadingSessions = true;
-            coldReads().executor(Priority.REQUEST).execute(this::loadSessions);
+            coldReads.executor(Priority.REQUEST).execute(this::loadSessions);
         }
         return !hasLoadedSessions;
     }
@@ -255,7 +254,7 @@ final class ColdWrites implements Deferral {
     }
 
     private boolean readSessions() {
-        return local.resources().stalls().watch(() -> {
+        return local.callStore(() -> {
             RowLayout.visitSessions(local.store().rows(), local.slots(), (key, row) -> {});
             return true;
         });

@@ -10,8 +10,6 @@ import java.util.function.LongPredicate;
 
 /** What the node's topology says about a replica's generation of its table, at the time of each call: see {@link Placements}. */
 record Generation(boolean beginsWithLoad, BooleanSupplier isHidden, LongPredicate isSealWithdrawn) {
-    /** For a replica without a topology. */
-    static final Generation CURRENT = new Generation(false, () -> false, epoch -> false);
 
     static Generation of(PartitionId id, Placements placements) {
         return new Generation(

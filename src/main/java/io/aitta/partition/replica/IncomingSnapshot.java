@@ -4,12 +4,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.replica.snapshot.SnapshotProgress;
 import io.aitta.partition.replica.snapshot.SnapshotTarget;
-import io.aitta.partition.replica.snapshot.SnapshotTransport;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -17,7 +15,9 @@ import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.Optional;
+import java.util.function.BiFunction;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.jspecify.annotations.Nullable;
@@ -57,19 +57,21 @@ final class IncomingSnapshot {
     }
 
     private final ActorContext<ReplicaLog.Command> context;
-    private final SnapshotTransport snapshots;
+    private final BiFunction<NodeId, SnapshotTarget, Behavior<SnapshotFetcher.Command>> fetchers;
     private final SnapshotLimits limits;
-    private final ReplicaMetrics metrics;
     private final LocalReplica local;
     private SnapshotFetcher.@Nullable Snapshot snapshot;
     private @Nullable ActorRef<SnapshotFetcher.Command> fetch;
     private Optional<NodeId> fetchingFrom = Optional.empty();
 
-    IncomingSnapshot(ActorContext<ReplicaLog.Command> context, ReplicaContext replicaContext, LocalReplica local) {
+    IncomingSnapshot(
+            ActorContext<ReplicaLog.Command> context,
+            LocalReplica local,
+            SnapshotLimits limits,
+            BiFunction<NodeId, SnapshotTarget, Behavior<SnapshotFetcher.Command>> fetchers) {
         this.context = context;
-        this.snapshots = replicaContext.peers().snapshots();
-        this.limits = replicaContext.tuning().snapshots();
-        this.metrics = replicaContext.metrics();
+        this.fetchers = fetchers;
+        this.limits = limits;
         this.local = local;
     }
 
@@ -86,9 +88,8 @@ final class IncomingSnapshot {
         if (!limits.isPaused(local.nowNanos()) && limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
             fetch = context.spawnAnonymous(
-                    SnapshotFetcher.create(
-                            from, new Target(local, context.getSelf()), local.resources(), snapshots, limits, metrics),
-                    DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+                    fetchers.apply(from, new Target(local, context.getSelf())),
+                    DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
             // RaftNode is notified when the fetch stops, even if it fails.
             context.watchWith(fetch, new ReplicaLog.Fetched(fetch, Optional.empty()));
         }

@@ -1,36 +1,27 @@
 package io.aitta.partition.replica;
 
-import com.google.common.base.Throwables;
-import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.Pipelining;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.Trial;
 import io.aitta.kv.Trials;
 import io.aitta.kv.rows.SlotRanges;
-import io.aitta.kv.space.RequestWatch;
-import io.aitta.metrics.ReplicaMetrics;
-import io.aitta.metrics.TransactionMetrics;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.binlog.LogCache;
 import io.aitta.partition.replica.cold.ColdReads;
-import io.aitta.partition.replica.cold.IoThreads;
-import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.flow.AppendCoalescer;
 import io.aitta.partition.replica.flow.ElectionQueue;
 import io.aitta.partition.replica.flow.LearnerLags;
+import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WriteLimit;
 import io.aitta.partition.replica.flow.WriteLoad;
 import io.aitta.partition.replica.flow.WriteThrottle;
-import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
 import io.aitta.partition.replica.snapshot.SnapshotReceivers;
 import io.aitta.partition.replica.snapshot.SnapshotSource;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.IndexesReport;
-import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
@@ -48,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.jspecify.annotations.Nullable;
 
@@ -58,14 +50,16 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LocalReplica implements SnapshotSource {
     private final NodeId self;
-    private final LocalReplicas node;
-    private final NodeResources resources;
     private final PartitionId id;
     private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
     private final ReplicaProgress progress;
     private final ReadGate reads;
     private final ChangeLog changes;
+    private final NodeClock clock;
+    private final StallDetector stalls;
+    private final Supplier<ClusterFacts> cluster;
+    private final Runnable onSnapshotSent;
     private final ReplicaGauges gauges = new ReplicaGauges();
     private final WriteLoad load = new WriteLoad();
     private final SnapshotReceivers snapshotReceivers = new SnapshotReceivers();
@@ -78,14 +72,9 @@ public final class LocalReplica implements SnapshotSource {
      */
     final LogCache.Tail cachedEntries;
 
-    final TransactionMetrics transactions;
-
     final Generation generation;
 
     final ElectionQueue.Ticket electionTicket;
-
-    /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
-    final Pipelining pipelining = new Pipelining(this::roundTripToMajorityNanos);
 
     /** Slows down writes so that a learner can catch up, when the orchestrator asks for that. */
     final WriteThrottle throttle = new WriteThrottle();
@@ -103,34 +92,35 @@ public final class LocalReplica implements SnapshotSource {
 
     private volatile History history = new History();
     private volatile @Nullable IndexFollower indexer;
-    private volatile @Nullable String brokenInvariant;
     private volatile Map<NodeId, LogIndex> laggingPeers = Map.of();
-
-    /** @param node the replicas of the node, which need not include this one yet */
-    LocalReplica(NodeId self, PartitionId id, ActorRef<Replica.Command> actor, ReplicaStore store, LocalReplicas node) {
-        this(self, id, actor, store, node, ReplicaMetrics.none(), Generation.CURRENT);
-    }
 
     LocalReplica(
             NodeId self,
             PartitionId id,
             ActorRef<Replica.Command> actor,
             ReplicaStore store,
-            LocalReplicas node,
-            ReplicaMetrics metrics,
-            Generation generation) {
-        this.generation = generation;
-        this.transactions = metrics.transactions();
+            Generation generation,
+            ReplicaProgress progress,
+            ReadGate reads,
+            LogCache.Tail cachedEntries,
+            ElectionQueue.Ticket electionTicket,
+            NodeClock clock,
+            StallDetector stalls,
+            Supplier<ClusterFacts> cluster,
+            Runnable onSnapshotSent) {
         this.self = self;
-        this.node = node;
-        this.resources = node.resources();
         this.id = id;
         this.actor = actor;
         this.store = store;
-        this.progress = new ReplicaProgress(id, store, resources.stalls(), node.changes);
-        this.reads = new ReadGate(self, id, store, progress, resources, generation, this::noteFailure);
-        this.cachedEntries = resources.logCache().newTail();
-        this.electionTicket = resources.elections().newTicket(id);
+        this.generation = generation;
+        this.progress = progress;
+        this.reads = reads;
+        this.cachedEntries = cachedEntries;
+        this.electionTicket = electionTicket;
+        this.clock = clock;
+        this.stalls = stalls;
+        this.cluster = cluster;
+        this.onSnapshotSent = onSnapshotSent;
         this.changes = new ChangeLog(cachedEntries);
     }
 
@@ -148,18 +138,9 @@ public final class LocalReplica implements SnapshotSource {
         return store;
     }
 
-    /** The first invariant that the log or a read has broken. A restart of the log does not clear it: the data may be wrong. */
-    public Optional<String> brokenInvariant() {
-        return Optional.ofNullable(brokenInvariant);
-    }
-
-    /** Remembers the failure if a broken invariant has caused it. Any thread may call it. */
-    void noteFailure(Throwable failure) {
-        for (var cause : Throwables.getCausalChain(failure)) {
-            if (cause instanceof Invariant.Broken && brokenInvariant == null) {
-                brokenInvariant = cause.getMessage();
-            }
-        }
+    /** Makes a call to the store, which counts as a hung disk if it takes too long. See {@link StallDetector#watch}. */
+    <T> T callStore(Supplier<T> call) {
+        return stalls.watch(call);
     }
 
     /** Whether the partition may change its keys: it is not sealed, and not part of an unfinished load. */
@@ -182,10 +163,6 @@ public final class LocalReplica implements SnapshotSource {
 
     public WriteLoad load() {
         return load;
-    }
-
-    public NodeResources resources() {
-        return resources;
     }
 
     // ---- the actors ---------------------------------------------------------------------------------------------
@@ -246,7 +223,7 @@ public final class LocalReplica implements SnapshotSource {
 
     /** Whether the thread of one of the replica's actors makes no progress. */
     boolean isStuck() {
-        return resources.stalls().stuck().contains(id);
+        return stalls.stuck().contains(id);
     }
 
     /** Whether the binlog is being replayed for the first time. False once that replay has succeeded or failed. */
@@ -275,13 +252,6 @@ public final class LocalReplica implements SnapshotSource {
     /** The hash slots that this replica owns according to its store. During a split, the topology may differ. */
     public SlotRange slots() {
         return SlotRanges.of(store.applyState());
-    }
-
-    private long roundTripToMajorityNanos() {
-        var now = progress.raft();
-        return now == null
-                ? 0
-                : resources.roundTrips().nanosToMajority(now.membership().voters());
     }
 
     /** The learner for which this primary slows down writes; empty if writes are not throttled. */
@@ -334,14 +304,14 @@ public final class LocalReplica implements SnapshotSource {
     }
 
     private long historyStart(long index, long snapshotBytes) {
-        long backupMillis = node.cluster().lastBackupMillis();
+        long backupMillis = cluster.get().lastBackupMillis();
         return SnapshotHistory.after(history, index, snapshotBytes, backupMillis);
     }
 
     @Override
     public void onSnapshotSent(NodeId receiver, OutgoingSnapshot snapshot) {
         snapshotReceivers.sent(receiver, snapshot);
-        node.noteSnapshotActivity();
+        onSnapshotSent.run();
     }
 
     public SnapshotReceivers snapshotReceivers() {
@@ -360,7 +330,6 @@ public final class LocalReplica implements SnapshotSource {
 
     void applied(Entry entry) {
         appliedListeners.forEach(listener -> listener.accept(entry));
-        node.publications().applied(id, entry, isPrimary());
     }
 
     /** Null unless the partition has search indexes. */
@@ -381,21 +350,17 @@ public final class LocalReplica implements SnapshotSource {
 
     /** The monotonic time of this node. */
     public long nowNanos() {
-        return resources.clock().nanos();
+        return clock.nanos();
     }
 
     /** The current time in Unix milliseconds, by the clock that decides whether a key has expired. */
     public long nowMillis() {
-        return resources.clock().millis();
-    }
-
-    RequestWatch requestWatch() {
-        return resources.stalls().stuck().requestsOf(id);
+        return clock.millis();
     }
 
     /** {@link #nowMillis} in microseconds. */
     long nowMicros() {
-        return resources.clock().micros();
+        return clock.micros();
     }
 
     /**
@@ -408,16 +373,11 @@ public final class LocalReplica implements SnapshotSource {
 
     /** Whether the table publishes the keyspace event {@code expired}. */
     boolean announcesExpired() {
-        return node.cluster().tablesAnnouncingExpired().contains(id.table());
+        return cluster.get().tablesAnnouncingExpired().contains(id.table());
     }
 
-    int subscribersOf(Publication message) {
-        return node.publications().subscribersOf(id.table(), message);
-    }
-
-    /** Has the rows of trial runs loaded. See {@link ColdReads#load}. */
-    void loadRows(List<Trial> trials, IoThreads.Priority priority, LoadTime time, Runnable then) {
-        var source = new ColdReads.Source(id, store, resources.stalls());
-        resources.coldReads().load(source, trials, priority, time, then);
+    /** This replica, for {@link ColdReads#load}. */
+    ColdReads.Source rowSource() {
+        return new ColdReads.Source(id, store, stalls);
     }
 }

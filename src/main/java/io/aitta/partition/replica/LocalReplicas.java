@@ -1,16 +1,8 @@
 package io.aitta.partition.replica;
 
-import static java.util.Objects.requireNonNull;
-
-import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
-import io.aitta.partition.replica.requests.PartitionAccess;
-import io.aitta.partition.replica.resources.NodeResources;
-import io.aitta.partition.transport.NodeClock;
-import io.aitta.proto.record.v1.BackupProgress;
-import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Status;
 import java.util.Collection;
 import java.util.List;
@@ -23,10 +15,7 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The replicas that live on this node, and what the node tells all of them. What they share is in
- * {@link NodeResources}. Thread-safe.
- */
+/** The registry of this node's replicas: which run, which are starting or leaving, and whether any has changed. Thread-safe. */
 public final class LocalReplicas {
     /**
      * The replicas that should run on this node and do not run yet.
@@ -37,7 +26,6 @@ public final class LocalReplicas {
      */
     public record PendingStarts(boolean any, int queuedReplays) {}
 
-    private final NodeResources resources;
     private final Map<PartitionId, LocalReplica> replicas = new ConcurrentHashMap<>();
     private final Set<PartitionId> leaving = ConcurrentHashMap.newKeySet();
     private final Set<PartitionId> unsure = ConcurrentHashMap.newKeySet();
@@ -50,39 +38,7 @@ public final class LocalReplicas {
     /** See {@link #changes()}. */
     final LongAdder changes = new LongAdder();
 
-    private volatile ClusterFacts cluster = ClusterFacts.UNKNOWN;
-    private volatile PublicationHandler publications = PublicationHandler.NONE;
-    private volatile @Nullable PartitionAccess partitions;
     private volatile PendingStarts pendingStarts = new PendingStarts(false, 0);
-    private volatile RetentionReport retention = RetentionReport.getDefaultInstance();
-    private volatile BackupProgress backupProgress = BackupProgress.getDefaultInstance();
-    private volatile String lostFiles = "";
-    private volatile boolean suspended;
-    private volatile boolean fenced;
-    private volatile boolean isDiskRestored;
-
-    public LocalReplicas() {
-        this(new NodeClock());
-    }
-
-    LocalReplicas(NodeClock clock) {
-        this(clock, new HeapBudget());
-    }
-
-    LocalReplicas(NodeClock clock, HeapBudget heap) {
-        this.resources = new NodeResources(clock, heap);
-    }
-
-    public NodeResources resources() {
-        return resources;
-    }
-
-    /** Short for the clock of the {@link #resources}. */
-    public NodeClock clock() {
-        return resources.clock();
-    }
-
-    // ---- the replicas -------------------------------------------------------------------------------------------
 
     /** Null if the partition has no replica here. */
     public @Nullable LocalReplica get(PartitionId id) {
@@ -149,17 +105,6 @@ public final class LocalReplicas {
                         == group.majority() - 1);
     }
 
-    // ---- the state of the node ----------------------------------------------------------------------------------
-
-    public ClusterFacts cluster() {
-        return cluster;
-    }
-
-    /** Called for each new topology. */
-    public void publish(ClusterFacts facts) {
-        cluster = facts;
-    }
-
     public PendingStarts pendingStarts() {
         return pendingStarts;
     }
@@ -169,34 +114,6 @@ public final class LocalReplicas {
         pendingStarts = starts;
     }
 
-    /** How the binlogs used their disk budget at the last checkpoint; all zero before the first checkpoint. */
-    public RetentionReport retention() {
-        return retention;
-    }
-
-    /** Called by {@code BinlogRetention}. */
-    public void publish(RetentionReport report) {
-        retention = report;
-    }
-
-    /** How far the continuous backup has shipped the binlogs, as it has last reported to this node. */
-    public BackupProgress backupProgress() {
-        return backupProgress;
-    }
-
-    public void publish(BackupProgress progress) {
-        backupProgress = progress;
-    }
-
-    /** A notice for operators about files that the node has lost; empty if there is none. */
-    public String lostFiles() {
-        return lostFiles;
-    }
-
-    public void publishLostFiles(String notice) {
-        lostFiles = notice;
-    }
-
     void noteSnapshotActivity() {
         hasSentSnapshot.set(true);
     }
@@ -204,68 +121,6 @@ public final class LocalReplicas {
     /** Whether a chunk of a snapshot was sent since the last call. It saves visiting thousands of idle replicas. */
     public boolean takeSnapshotActivity() {
         return hasSentSnapshot.getAndSet(false);
-    }
-
-    /** The node's router, through which a table's coordinator reaches the table's partitions. */
-    PartitionAccess partitions() {
-        return requireNonNull(partitions, "the node has no router");
-    }
-
-    /** Must be called before the first replica starts. */
-    public void reachPartitionsThrough(PartitionAccess router) {
-        partitions = router;
-    }
-
-    PublicationHandler publications() {
-        return publications;
-    }
-
-    /** Must be called before the first replica starts. */
-    public void handlePublicationsWith(PublicationHandler handler) {
-        publications = handler;
-    }
-
-    /**
-     * Takes the replicas out of their groups: they send no messages, so they neither vote nor acknowledge entries, they
-     * accept no admin commands, and no further replica starts.
-     */
-    public void suspend() {
-        suspended = true;
-    }
-
-    public void resume() {
-        suspended = false;
-    }
-
-    public boolean isSuspended() {
-        return suspended;
-    }
-
-    /**
-     * Fences the replicas, because a failover may have replaced the cluster. They start and serve eventual reads, but
-     * send no messages and start no elections, not even as the only voter. Call it before any replica is a primary.
-     */
-    public void fence() {
-        fenced = true;
-    }
-
-    public void liftFence(NodeId self) {
-        fenced = false;
-        // Any input makes a replica set its election timer again.
-        replicas.values().forEach(replica -> replica.log().tell(new ReplicaLog.Reachability(self)));
-    }
-
-    public boolean isFenced() {
-        return fenced;
-    }
-
-    /** Whether a replica has found, since this process started, that the disk was restored to an earlier state. */
-    boolean isDiskRestored() {
-        return isDiskRestored;
-    }
-
-    void reportRestoredDisk() {
-        isDiskRestored = true;
     }
 
     // ---- events -------------------------------------------------------------------------------------------------

@@ -3,11 +3,14 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.health.ClusterHealth;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.Store;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
 import java.util.Comparator;
@@ -18,7 +21,21 @@ import java.util.Optional;
  * Compares a node's store with the topology, and decides when a primary splits and when a child may start. It keeps no
  * state, so any later primary or process decides the same. The package documentation describes the protocol.
  */
-public record LocalSplits(ReplicaContext node) {
+public final class LocalSplits {
+    private final NodeId self;
+    private final Placements placements;
+    private final Store store;
+    private final LocalReplicas replicas;
+    private final ClusterHealth health;
+
+    LocalSplits(NodeId self, Placements placements, Store store, LocalReplicas replicas, ClusterHealth health) {
+        this.self = self;
+        this.placements = placements;
+        this.store = store;
+        this.replicas = replicas;
+        this.health = health;
+    }
+
     /** Whether a split has created this replica, and it has applied nothing since. It may have no binlog yet. */
     static boolean isNewChild(ApplyStateRecord applied) {
         return applied.getForkIndex() > 0 && applied.getForkIndex() == applied.getAppliedIndex();
@@ -33,8 +50,8 @@ public record LocalSplits(ReplicaContext node) {
 
     /** Whether this node knows the table but not the partition, so that its topology is older than a split. */
     public boolean isUnannounced(PartitionId id) {
-        int known = node.placements().siblingsOf(id).size();
-        return known > 0 && (id.isCoordinator() ? !node.placements().hasCoordinator(id) : id.partition() >= known);
+        int known = placements.siblingsOf(id).size();
+        return known > 0 && (id.isCoordinator() ? !placements.hasCoordinator(id) : id.partition() >= known);
     }
 
     /**
@@ -44,7 +61,7 @@ public record LocalSplits(ReplicaContext node) {
      */
     public Optional<Split> due(PartitionId id, SlotRange owned) {
         return find(id).filter(wanted -> wanted.slots().last() < owned.last())
-                .flatMap(wanted -> node.placements().siblingsOf(id).stream()
+                .flatMap(wanted -> placements.siblingsOf(id).stream()
                         .filter(child ->
                                 child.message().hasParent() && child.message().getParent() == id.partition())
                         .filter(child -> owned.contains(child.slots()))
@@ -76,10 +93,10 @@ public record LocalSplits(ReplicaContext node) {
     private boolean mayOwn(PartitionInfo ancestor, SlotRange slots) {
         // A voter without data may yet get the whole log. The learner of a move gets a snapshot from after the split.
         return stored(ancestor.id())
-                .filter(applied -> applied.getAppliedIndex() > 0
-                        && !node.replicas().unsure().contains(ancestor.id()))
+                .filter(applied ->
+                        applied.getAppliedIndex() > 0 && !replicas.unsure().contains(ancestor.id()))
                 .map(applied -> SlotRanges.of(applied).overlaps(slots))
-                .orElseGet(() -> ancestor.voters().contains(node.self()));
+                .orElseGet(() -> ancestor.voters().contains(self));
     }
 
     /**
@@ -87,7 +104,8 @@ public record LocalSplits(ReplicaContext node) {
      * node with the original child is reachable. See {@link #holdersOfOriginal}.
      */
     public boolean isDuplicate(PartitionId id) {
-        return node.replicas().get(id) == null && holdersOfOriginal(id).stream().anyMatch(node::reaches);
+        return replicas.get(id) == null
+                && holdersOfOriginal(id).stream().anyMatch(node -> !node.equals(self) && health.isReachable(node));
     }
 
     /**
@@ -113,11 +131,11 @@ public record LocalSplits(ReplicaContext node) {
     }
 
     private Optional<PartitionInfo> find(PartitionId id) {
-        var table = node.placements().siblingsOf(id);
+        var table = placements.siblingsOf(id);
         return id.partition() < table.size() ? Optional.of(table.get(id.partition())) : Optional.empty();
     }
 
     private Optional<ApplyStateRecord> stored(PartitionId id) {
-        return node.store().find(id).map(ReplicaStore::applyState);
+        return store.find(id).map(ReplicaStore::applyState);
     }
 }

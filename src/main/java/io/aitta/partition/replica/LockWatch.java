@@ -19,14 +19,14 @@ import org.jspecify.annotations.Nullable;
 final class LockWatch {
     static final Duration INTERVAL = Duration.ofSeconds(1);
 
-    private final ReplicaContext node;
+    private final ReplicaRoutes routes;
     private final LocalReplica local;
 
     /** The turn whose locks the primary held when the current interval began; null if no interval is running. */
     private @Nullable TurnNumber watched;
 
-    LockWatch(ReplicaContext node, LocalReplica local) {
-        this.node = node;
+    LockWatch(ReplicaRoutes routes, LocalReplica local) {
+        this.routes = routes;
         this.local = local;
     }
 
@@ -65,8 +65,6 @@ final class LockWatch {
         var write = new Replica.Write(0, null, false, now, now + INTERVAL.toNanos(), response -> {}, 0, operations);
         // Every replica is asked, and forwards the request to its primary. The topology may name a former primary, or a
         // node that is reachable but has lost its replica.
-        node.placements()
-                .nodesFor(coordinator, node.reachesReplicaOf(coordinator).or(node.self()::equals))
-                .forEach(holder -> node.peers().refs().of(coordinator, holder).tell(write));
+        routes.all(coordinator).forEach(replica -> replica.tell(write));
     }
 }

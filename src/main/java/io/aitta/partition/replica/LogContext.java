@@ -8,7 +8,6 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 record LogContext(
         ActorContext<Command> actor,
         TimerScheduler<Command> timers,
-        ReplicaContext node,
         LocalReplica local,
         InFlightWrites inFlight,
         Proposer proposer) {}

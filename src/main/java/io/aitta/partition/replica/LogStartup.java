@@ -6,15 +6,18 @@ import io.aitta.partition.replica.ReplicaLog.Command;
 import io.aitta.partition.replica.ReplicaLog.EnterGroup;
 import io.aitta.partition.replica.ReplicaLog.ReadFailed;
 import io.aitta.partition.replica.binlog.BinlogHistory;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.RaftNode;
-import io.aitta.raft.SafetyRules;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.BinlogState;
+import io.aitta.storage.rocksdb.Corruption;
+import io.aitta.storage.rocksdb.Store;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -27,30 +30,47 @@ final class LogStartup {
     /** @param firstAction brings the binlog into line with the store */
     record Started(RunningLog log, LogAction firstAction) {}
 
-    private final LogContext logContext;
     private final ActorContext<Command> context;
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final Placements placements;
+    private final LocalSplits splits;
+    private final Store store;
+    private final Corruption corruption;
+    private final BooleanSupplier isDiskRestored;
+    private final Supplier<RunningLog> runningLogs;
     private final LocalReplica local;
     private final BinlogState state;
     private final BinlogHistory history;
 
-    LogStartup(LogContext logContext, BinlogState state, BinlogHistory history) {
-        this.logContext = logContext;
+    LogStartup(
+            LogContext logContext,
+            BinlogState state,
+            BinlogHistory history,
+            Placements placements,
+            LocalSplits splits,
+            Store store,
+            Corruption corruption,
+            BooleanSupplier isDiskRestored,
+            Supplier<RunningLog> runningLogs) {
         this.context = logContext.actor();
         this.id = logContext.local().id();
-        this.replicaContext = logContext.node();
+        this.placements = placements;
+        this.splits = splits;
+        this.store = store;
+        this.corruption = corruption;
+        this.isDiskRestored = isDiskRestored;
+        this.runningLogs = runningLogs;
         this.local = logContext.local();
         this.state = state;
         this.history = history;
     }
 
     /** Runs a recovery step. An invariant violation here means that the data on disk is inconsistent. */
-    static <T> T recovering(LocalReplica local, Supplier<T> step) {
+    static <T> T recovering(PartitionId id, Corruption corruption, Supplier<T> step) {
         try {
             return step.get();
         } catch (IllegalStateException contradiction) {
-            local.resources().corruption().report("the replica of " + local.id(), contradiction.getMessage());
+            corruption.report("the replica of " + id, contradiction.getMessage());
             throw contradiction;
         }
     }
@@ -62,28 +82,25 @@ final class LogStartup {
     void loadEntries() {
         local.replayed(state.history());
         if (local.appliedIndex() == 0) {
-            var placements = replicaContext.placements();
             local.store().bootstrap(placements.initialSlotsOf(id), placements.hasOrderedIndex(id));
         }
         var log = state.durable().log();
         var first = LogIndex.max(new LogIndex(local.appliedIndex()), log.base()).next();
-        if (state.sequenceNumber() == 0 && replicaContext.splits().parentOf(id).isPresent()) {
+        if (state.sequenceNumber() == 0 && splits.parentOf(id).isPresent()) {
             // The store has no write-ahead log. Flush it first: a child partition must not vote or acknowledge entries
             // while a crash could still undo its split.
             var blocking = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
             context.pipeToSelf(
-                    CompletableFuture.runAsync(replicaContext.store()::flush, blocking),
-                    (done, failure) -> failure == null
-                            ? new Begin(List.of())
-                            : new ReadFailed(replicaContext.self(), first, failure));
+                    CompletableFuture.runAsync(store::flush, blocking),
+                    (done, failure) ->
+                            failure == null ? new Begin(List.of()) : new ReadFailed(local.node(), first, failure));
         } else if (log.isResident(first) || first.isAfter(log.lastIndex())) {
             context.getSelf().tell(new Begin(List.of()));
         } else {
             context.pipeToSelf(
                     history.readAll(log, first),
-                    (entries, failure) -> failure == null
-                            ? new Begin(entries)
-                            : new ReadFailed(replicaContext.self(), first, failure));
+                    (entries, failure) ->
+                            failure == null ? new Begin(entries) : new ReadFailed(local.node(), first, failure));
         }
     }
 
@@ -95,24 +112,22 @@ final class LogStartup {
         if (state.sequenceNumber() == 0 && applied.isAfter(LogIndex.ZERO) && !LocalSplits.isNewChild(applyState)) {
             // Without its votes and its newest writes, the replica would mistake the store for a snapshot.
             String evidence = "its binlog is missing, but the store has applied it up to " + applied;
-            local.resources().corruption().report("the replica of " + id, evidence);
+            corruption.report("the replica of " + id, evidence);
             throw new IllegalStateException("the replica of " + id + " cannot start: " + evidence);
         }
         durable.log().fill(begin.entries());
-        var raft = new RaftNode(
-                replicaContext.tuning().replication(),
-                replicaContext.self(),
-                durable,
-                replicaContext.tuning().jitter(),
-                SafetyRules.RAFT);
-        var driver = new RaftDriver(logContext, state, history, raft);
+        var running = runningLogs.get();
+        var raft = running.raft();
+        var driver = running.driver();
         var membership = BinlogCodec.decode(applyState.getMembership());
         var ready = recovering(
-                local, () -> raft.start(local.nowNanos(), applied, new Term(applyState.getAppliedTerm()), membership));
+                id,
+                corruption,
+                () -> raft.start(local.nowNanos(), applied, new Term(applyState.getAppliedTerm()), membership));
         if (!ready.events().isEmpty() && state.sequenceNumber() > 0) {
             // The store has a snapshot that the binlog does not know. If flushing it has failed, and only this log was
             // restarted, the snapshot is not on disk yet.
-            replicaContext.store().flush();
+            store.flush();
         }
         context.getSelf().tell(new EnterGroup(bootstrapOrJoin()));
         context.getLog()
@@ -124,21 +139,18 @@ final class LogStartup {
                         durable.log().lastIndex(),
                         applied);
         local.changes().suspend();
-        return new Started(
-                new RunningLog(logContext, state, raft, driver), driver.carryOut(ready, driver::openChanges));
+        return new Started(running, driver.carryOut(ready, driver::openChanges));
     }
 
     private Input bootstrapOrJoin() {
-        var initialVoters = replicaContext
-                .placements()
-                .initialVotersOf(id, replicaContext.self())
+        var initialVoters = placements
+                .initialVotersOf(id, local.node())
                 // A restored disk may have forgotten a child together with its votes.
-                .filter(voters -> !replicaContext.replicas().isDiskRestored()
-                        || replicaContext.splits().parentOf(id).isEmpty());
-        var term = replicaContext.placements().termOf(id);
+                .filter(voters ->
+                        !isDiskRestored.getAsBoolean() || splits.parentOf(id).isEmpty());
+        var term = placements.termOf(id);
         return initialVoters.isPresent()
-                ? new Input.Bootstrap(
-                        initialVoters.get(), replicaContext.placements().initialTermOf(id))
+                ? new Input.Bootstrap(initialVoters.get(), placements.initialTermOf(id))
                 : new Input.Join(term);
     }
 }

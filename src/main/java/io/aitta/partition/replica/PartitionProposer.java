@@ -9,6 +9,7 @@ import io.aitta.kv.LockWaits;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.kv.rows.DecodedEntry;
+import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
@@ -40,6 +41,8 @@ class PartitionProposer implements Proposer {
     private final LocalReplica local;
     private final ColdWrites coldWrites;
     private final ProposerContext context;
+    private final LocalSplits splits;
+    private final DiskSpaceTracker disks;
 
     /** Null unless this replica is the primary and has evaluated writes in {@link #term}. */
     private @Nullable Evaluator evaluator;
@@ -57,8 +60,10 @@ class PartitionProposer implements Proposer {
      */
     private final Map<ByteString, Poll> polls = new LinkedHashMap<>();
 
-    PartitionProposer(ProposerContext context) {
+    PartitionProposer(ProposerContext context, LocalSplits splits, DiskSpaceTracker disks) {
         this.context = context;
+        this.splits = splits;
+        this.disks = disks;
         this.local = context.local;
         this.coldWrites = context.coldWrites;
     }
@@ -78,7 +83,7 @@ class PartitionProposer implements Proposer {
             if (!coldWrites.prepareSessions()) {
                 return false;
             }
-            local.resources().stalls().watch(() -> {
+            local.callStore(() -> {
                 current.loadSessions();
                 return null;
             });
@@ -112,7 +117,7 @@ class PartitionProposer implements Proposer {
 
     @Override
     public Optional<Proposal> propose(ReplicaLog.Propose batch, Status status) {
-        var proposal = local.resources().stalls().watch(() -> evaluate(batch.writes(), batch.mostOperations(), status));
+        var proposal = local.callStore(() -> evaluate(batch.writes(), batch.mostOperations(), status));
         watchAskedLanes();
         return Optional.of(proposal);
     }
@@ -121,11 +126,8 @@ class PartitionProposer implements Proposer {
         long beginNanos = System.nanoTime();
         var current = evaluatorFor(status);
         current.rejectGrowth(
-                local.id().equals(PartitionId.META)
-                        ? Optional.empty()
-                        : local.resources().disks().growthRejection(status.membership()));
-        boolean isSplitDue =
-                context.node.splits().due(local.id(), local.slots()).isPresent();
+                local.id().equals(PartitionId.META) ? Optional.empty() : disks.growthRejection(status.membership()));
+        boolean isSplitDue = splits.due(local.id(), local.slots()).isPresent();
         current.yieldLocks(isSplitDue || local.readsWaitAtLock);
         var batches = new ArrayList<Replica.Write>(writes.size());
         for (var write : writes) {
@@ -141,8 +143,7 @@ class PartitionProposer implements Proposer {
             var loading = coldWrites.stillLoading(write);
             requests.add(new Evaluator.Request(write.stamp(), write.operations(), write.tags(), loading));
         }
-        var result = current.evaluateAtMicros(
-                requests, local.nowMicros(), context.node.limits().batchBytes(), mostOperations);
+        var result = current.evaluateAtMicros(requests, local.nowMicros(), context.limits.batchBytes(), mostOperations);
         var operations = new ArrayList<byte[]>();
         for (int position = 0; position < result.responses().size(); position++) {
             var write = batches.get(position);
@@ -166,7 +167,7 @@ class PartitionProposer implements Proposer {
     }
 
     private void noteLockWait(Replica.Write write) {
-        local.transactions.lockWaited(local.id());
+        context.transactions.lockWaited(local.id());
         var stamp = write.stamp();
         if (stamp != null) {
             lanesAtLock.put(stamp.getClientId(), write.replyTo());

@@ -1,7 +1,6 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
-import io.aitta.coordinator.Reconnaissance;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.metrics.WriteStages;
 import io.aitta.proto.record.v1.Split;
@@ -40,12 +39,6 @@ interface Proposer {
      * @param expiredKeys the number of expired keys that the entry removes
      */
     record Proposal(byte @Nullable [] entry, List<Evaluated> writes, List<Replica.Write> rest, int expiredKeys) {}
-
-    static Proposer of(ProposerContext context) {
-        return context.local.id().isCoordinator()
-                ? new TurnProposer(context, AttemptThreads.SHARED, Reconnaissance.TRIES)
-                : new PartitionProposer(context);
-    }
 
     /**
      * Whether a primary may evaluate. A new primary must first apply its whole log, or it would miss the effects of the

@@ -1,17 +1,16 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.PartitionId;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.EvaluatorSettings;
 import io.aitta.kv.Operations;
-import io.aitta.kv.SessionTable;
-import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
+import io.aitta.metrics.TransactionMetrics;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.slf4j.Logger;
@@ -25,38 +24,32 @@ final class ProposerContext {
     private static final long EMPTY_ENTRY_NANOS = Duration.ofSeconds(1).toNanos();
 
     final LocalReplica local;
-    final ReplicaContext node;
+    final ReplicaLimits limits;
+    final TransactionMetrics transactions;
     final ColdWrites coldWrites;
-    private final TimeLimit timeLimit;
+    private final Function<Status, EvaluatorSettings> settings;
     private final ActorRef<ReplicaLog.Command> log;
     private final TimerScheduler<ReplicaLog.Command> timers;
 
     ProposerContext(
             LocalReplica local,
-            ReplicaContext node,
+            ReplicaLimits limits,
+            TransactionMetrics transactions,
+            ColdWrites coldWrites,
+            Function<Status, EvaluatorSettings> settings,
             ActorRef<ReplicaLog.Command> log,
             TimerScheduler<ReplicaLog.Command> timers) {
         this.local = local;
-        this.node = node;
+        this.limits = limits;
+        this.transactions = transactions;
+        this.coldWrites = coldWrites;
+        this.settings = settings;
         this.log = log;
         this.timers = timers;
-        timeLimit = new TimeLimit(node.limits().executionTime().toNanos(), local::nowNanos, local.requestWatch());
-        coldWrites = new ColdWrites(local, timeLimit);
     }
 
     EvaluatorSettings settingsFor(Status status) {
-        return new EvaluatorSettings(
-                status.primary().orElseThrow().value(),
-                status.term().recoveryEpoch(),
-                local.id().equals(PartitionId.META),
-                timeLimit,
-                SessionTable.Limits.DEFAULT,
-                local.resources().heap(),
-                local.resources().writeMemory(),
-                local.resources().removals(),
-                coldWrites,
-                local::subscribersOf,
-                local::announcesExpired);
+        return settings.apply(status);
     }
 
     boolean hasAppliedWholeLog(Status status) {

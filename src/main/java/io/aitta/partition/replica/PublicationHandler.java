@@ -6,16 +6,6 @@ import io.aitta.raft.Entry;
 
 /** Connects the replicas of a node to Redis's publish and subscribe. Called on their threads, so it must not block. */
 public interface PublicationHandler {
-    /** Knows no subscribers, and sends nothing. */
-    PublicationHandler NONE = new PublicationHandler() {
-        @Override
-        public int subscribersOf(String table, Publication message) {
-            return 0;
-        }
-
-        @Override
-        public void applied(PartitionId partition, Entry entry, boolean isPrimary) {}
-    };
 
     /** The number of subscriptions in the cluster that would get a message. */
     int subscribersOf(String table, Publication message);

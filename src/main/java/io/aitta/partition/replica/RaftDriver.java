@@ -4,28 +4,26 @@ import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ReplicaLog.CheckLocks;
 import io.aitta.partition.replica.ReplicaLog.Command;
-import io.aitta.partition.replica.ReplicaLog.Decide;
 import io.aitta.partition.replica.ReplicaLog.Fetched;
 import io.aitta.partition.replica.ReplicaLog.KeepHistory;
-import io.aitta.partition.replica.ReplicaLog.ReadFailed;
 import io.aitta.partition.replica.ReplicaLog.SplitIfDue;
 import io.aitta.partition.replica.ReplicaLog.WakeUp;
 import io.aitta.partition.replica.binlog.BinlogHistory;
 import io.aitta.partition.replica.flow.ElectionQueue;
+import io.aitta.partition.replica.resources.RoleLog;
 import io.aitta.partition.replica.snapshot.SnapshotFetcher;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Effect;
-import io.aitta.raft.Effect.ReadLog;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Ready;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
-import io.aitta.storage.journal.BinlogState;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
@@ -37,10 +35,12 @@ final class RaftDriver {
     private final ActorContext<Command> context;
     private final TimerScheduler<Command> timers;
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final RaftTransport transport;
+    private final LocalSplits splits;
+    private final BooleanSupplier isFenced;
+    private final RoleLog roleLog;
     private final LocalReplica local;
     private final Proposer proposer;
-    private final BinlogState state;
     private final BinlogHistory history;
     private final RaftNode raft;
     private final IncomingSnapshot snapshot;
@@ -51,20 +51,33 @@ final class RaftDriver {
     /** When the Raft timer is due, in nanoseconds; {@link Long#MAX_VALUE} if it is not set. */
     private long timerAt = Long.MAX_VALUE;
 
-    RaftDriver(LogContext log, BinlogState state, BinlogHistory history, RaftNode raft) {
+    RaftDriver(
+            LogContext log,
+            BinlogHistory history,
+            RaftNode raft,
+            IncomingSnapshot snapshot,
+            RaftEffects effects,
+            StatusPublisher publisher,
+            LockWatch lockWatch,
+            RaftTransport transport,
+            LocalSplits splits,
+            BooleanSupplier isFenced,
+            RoleLog roleLog) {
         this.context = log.actor();
         this.timers = log.timers();
         this.id = log.local().id();
-        this.replicaContext = log.node();
+        this.transport = transport;
+        this.splits = splits;
+        this.isFenced = isFenced;
+        this.roleLog = roleLog;
         this.local = log.local();
         this.proposer = log.proposer();
-        this.state = state;
         this.history = history;
         this.raft = raft;
-        this.snapshot = new IncomingSnapshot(context, replicaContext, local);
-        this.effects = new RaftEffects(log, state, snapshot, this::readForPeer);
-        this.publisher = new StatusPublisher(raft, replicaContext, local, proposer, context.getSelf());
-        this.lockWatch = new LockWatch(replicaContext, local);
+        this.snapshot = snapshot;
+        this.effects = effects;
+        this.publisher = publisher;
+        this.lockWatch = lockWatch;
     }
 
     LogAction decide(Input input) {
@@ -110,7 +123,7 @@ final class RaftDriver {
     private void finish(Ready ready) {
         send(ready.late());
         for (var change : ready.roleChanges()) {
-            local.resources().roleLog().add(id, change);
+            roleLog.add(id, change);
         }
         ready.effects().forEach(effects::perform);
     }
@@ -118,7 +131,7 @@ final class RaftDriver {
     private void send(List<Ready.Outgoing> messages) {
         publisher.revokeLease();
         for (var outgoing : messages) {
-            replicaContext.peers().raft().post(id, outgoing.to(), outgoing.message());
+            transport.post(id, outgoing.to(), outgoing.message());
         }
     }
 
@@ -135,20 +148,6 @@ final class RaftDriver {
             local.electionTicket.setRunning(raft.isElecting());
             scheduleWakeUp();
         }
-    }
-
-    private void readForPeer(ReadLog read) {
-        var cached = local.cachedEntries.read(read.from().value(), read.to().value(), read.maxBytes());
-        if (!cached.isEmpty()) {
-            context.getSelf().tell(new Decide(new Input.LogRead(read.peer(), cached)));
-            return;
-        }
-        int maxBytes = Math.min(read.maxBytes(), local.resources().catchUp().bytesOfRead(id, local.nowNanos()));
-        context.pipeToSelf(
-                history.read(state.durable().log(), read.from(), read.to(), maxBytes),
-                (entries, failure) -> failure == null
-                        ? new Decide(new Input.LogRead(read.peer(), entries))
-                        : new ReadFailed(read.peer(), read.from(), failure));
     }
 
     // ---- timers -------------------------------------------------------------------------------------------------
@@ -169,14 +168,14 @@ final class RaftDriver {
 
     /**
      * Handles the Raft timer. An election that is due may have to wait in the node's {@link ElectionQueue}, or for
-     * {@link LocalReplicas#liftFence}, and none of its timeouts runs meanwhile.
+     * {@link Participation#liftFence}, and none of its timeouts runs meanwhile.
      */
     LogAction onWakeUp(long dueNanos) {
         timerAt = Long.MAX_VALUE;
         long due = Math.min(dueNanos, local.nowNanos());
         var self = context.getSelf();
         boolean mustWait = raft.isElectionDue(due)
-                && (replicaContext.replicas().isFenced()
+                && (isFenced.getAsBoolean()
                         || !local.electionTicket.tryStart(
                                 raft.electionAttempts(), () -> self.tell(new WakeUp(Long.MAX_VALUE))));
         return mustWait ? LogAction.DONE : decide(new Input.WakeUp(due));
@@ -213,15 +212,15 @@ final class RaftDriver {
         if (split.isEmpty()) {
             return LogAction.DONE;
         }
-        byte[] entry = local.resources().stalls().watch(() -> proposer.split(split.get(), status));
+        byte[] entry = local.callStore(() -> proposer.split(split.get(), status));
         publisher.publishSplit();
         return append(entry);
     }
 
     private Optional<Split> dueSplit(Status status) {
         return status.serving() && proposer.maySplit(status)
-                ? replicaContext.splits().due(id, local.slots()).filter(split -> raft.checkProposal()
-                        .isEmpty())
+                ? splits.due(id, local.slots())
+                        .filter(split -> raft.checkProposal().isEmpty())
                 : Optional.empty();
     }
 

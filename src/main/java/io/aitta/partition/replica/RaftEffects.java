@@ -3,6 +3,8 @@ package io.aitta.partition.replica;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
+import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.raft.Command;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
@@ -19,7 +21,11 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 final class RaftEffects {
     private final ActorContext<ReplicaLog.Command> context;
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final PublicationHandler publications;
+    private final ReplicaCounters counters;
+    private final ReplicaMetrics metrics;
+    private final Runnable onSlotsChanged;
+    private final Runnable onDiskRestored;
     private final LocalReplica local;
     private final InFlightWrites inFlight;
     private final Proposer proposer;
@@ -31,10 +37,23 @@ final class RaftEffects {
     private int proposedBytes;
 
     /** @param logReader starts to read entries from the journal */
-    RaftEffects(LogContext log, BinlogState state, IncomingSnapshot snapshot, Consumer<Effect.ReadLog> logReader) {
+    RaftEffects(
+            LogContext log,
+            BinlogState state,
+            IncomingSnapshot snapshot,
+            Consumer<Effect.ReadLog> logReader,
+            PublicationHandler publications,
+            ReplicaCounters counters,
+            ReplicaMetrics metrics,
+            Runnable onSlotsChanged,
+            Runnable onDiskRestored) {
         this.context = log.actor();
         this.id = log.local().id();
-        this.replicaContext = log.node();
+        this.publications = publications;
+        this.counters = counters;
+        this.metrics = metrics;
+        this.onSlotsChanged = onSlotsChanged;
+        this.onDiskRestored = onDiskRestored;
         this.local = log.local();
         this.inFlight = log.inFlight();
         this.proposer = log.proposer();
@@ -57,8 +76,8 @@ final class RaftEffects {
         } else if (effect instanceof Effect.Accepted accepted) {
             int writes = inFlight.accepted(accepted.index(), accepted.term());
             if (proposedBytes > 0) {
-                local.resources().counters().writesOrdered().add(writes);
-                replicaContext.metrics().ordered(writes, proposedBytes);
+                counters.writesOrdered().add(writes);
+                metrics.ordered(writes, proposedBytes);
                 proposedBytes = 0;
                 local.actor().tell(new Replica.Appended(inFlight.rest()));
             }
@@ -71,16 +90,16 @@ final class RaftEffects {
             snapshot.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {
             local.changes().suspend();
-            var index = local.resources().stalls().watch(snapshot::install);
+            var index = local.callStore(snapshot::install);
             inFlight.skippedTo(index);
             local.progress().advanced();
-            replicaContext.replicas().tellSlotsChanged();
-            replicaContext.metrics().snapshotInstalled();
+            onSlotsChanged.run();
+            metrics.snapshotInstalled();
             context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
         } else if (effect instanceof Effect.DiscardSnapshot) {
             snapshot.discard();
         } else if (effect instanceof Effect.VoteLost lost) {
-            replicaContext.replicas().reportRestoredDisk();
+            onDiskRestored.run();
             context.getLog()
                     .error(
                             "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
@@ -103,7 +122,7 @@ final class RaftEffects {
             inFlight.applying(index);
             local.cachedEntries.add(entry);
             long beginNanos = System.nanoTime();
-            local.resources().stalls().watch(() -> {
+            local.callStore(() -> {
                 applyToStore(entry);
                 return null;
             });
@@ -116,7 +135,7 @@ final class RaftEffects {
                             "Replica {} has split, and keeps the slots up to {}",
                             id,
                             local.slots().last());
-            replicaContext.replicas().tellSlotsChanged();
+            onSlotsChanged.run();
         }
         // An offer that was sent before the last snapshot was installed may have started another fetch.
         snapshot.cancel();
@@ -136,10 +155,11 @@ final class RaftEffects {
             local.reads().removals.beforeApply(term, decoded.effects());
             local.store().apply(index, term, decoded);
             proposer.applied(entry.term());
-            local.resources().counters().bytesApplied().add(data.batch().length);
+            counters.bytesApplied().add(data.batch().length);
         } else {
             local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
         }
         local.applied(entry);
+        publications.applied(id, entry, local.isPrimary());
     }
 }

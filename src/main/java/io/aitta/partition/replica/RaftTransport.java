@@ -6,9 +6,13 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Round;
 import io.aitta.health.HealthMonitor;
+import io.aitta.partition.replica.flow.StallDetector;
+import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.MessageBatch.Envelope;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.PeerNetwork;
+import io.aitta.partition.transport.RoundTrips;
 import io.aitta.raft.PeerMessage;
 import io.aitta.storage.rocksdb.DiskSpace;
 import java.util.ArrayList;
@@ -39,6 +43,11 @@ public final class RaftTransport {
 
     private final NodeId self;
     private final LocalReplicas replicas;
+    private final Participation participation;
+    private final NodeClock clock;
+    private final StallDetector stalls;
+    private final RoundTrips roundTrips;
+    private final DiskSpaceTracker disks;
     private final Supplier<Set<NodeId>> nodes;
     private final BiConsumer<NodeId, MessageBatch> network;
 
@@ -47,39 +56,47 @@ public final class RaftTransport {
 
     private final Runnable flush = this::flush;
 
-    /** Starts the connections, and from now on tells the replicas when the health of a node changes. */
-    public static RaftTransport start(LocalReplicas replicas, HealthMonitor health, PeerNetwork connections) {
-        var transport = new RaftTransport(health.self(), replicas, health::nodes, connections::send);
-        health.onNodeChanged(node -> {
-            // Before the replicas hear of the change, and one of them takes over from a stuck primary.
-            replicas.resources().stalls().stuck().quarantine(health.stuckReplicas());
-            replicas.clock().retain(health.nodes());
-            replicas.resources().roundTrips().retain(health.nodes());
-            if (!node.equals(health.self())) {
-                replicas.tellReachability(node, health.isReachable(node));
-            }
-        });
-        replicas.resources().stalls().onChange(health::tick);
-        connections.start(batch -> {
-            transport.receive(batch);
-            if (batch.isBulk()) {
-                // Otherwise the journal would queue copies of a large entry from every other node at once.
-                connections.holdBulkUntil(transport.persisted(batch));
-            }
-        });
-        return transport;
-    }
-
     /** @param network sends a message to another node, best effort; never blocks */
-    RaftTransport(
+    public RaftTransport(
             NodeId self,
             LocalReplicas replicas,
+            Participation participation,
+            NodeClock clock,
+            StallDetector stalls,
+            RoundTrips roundTrips,
+            DiskSpaceTracker disks,
             Supplier<Set<NodeId>> nodes,
             BiConsumer<NodeId, MessageBatch> network) {
         this.self = self;
         this.replicas = replicas;
+        this.participation = participation;
+        this.clock = clock;
+        this.stalls = stalls;
+        this.roundTrips = roundTrips;
+        this.disks = disks;
         this.nodes = nodes;
         this.network = network;
+    }
+
+    /** Starts the connections, and from now on tells the replicas when the health of a node changes. */
+    public void start(HealthMonitor health, PeerNetwork connections) {
+        health.onNodeChanged(node -> {
+            // Before the replicas hear of the change, and one of them takes over from a stuck primary.
+            stalls.stuck().quarantine(health.stuckReplicas());
+            clock.retain(health.nodes());
+            roundTrips.retain(health.nodes());
+            if (!node.equals(health.self())) {
+                replicas.tellReachability(node, health.isReachable(node));
+            }
+        });
+        stalls.onChange(health::tick);
+        connections.start(batch -> {
+            receive(batch);
+            if (batch.isBulk()) {
+                // Otherwise the journal would queue copies of a large entry from every other node at once.
+                connections.holdBulkUntil(persisted(batch));
+            }
+        });
     }
 
     /**
@@ -88,7 +105,7 @@ public final class RaftTransport {
      * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (replicas.resources().isStalled(partition) || replicas.isSuspended() || replicas.isFenced()) {
+        if (stalls.isStalled(partition) || participation.isSuspended() || participation.isFenced()) {
             return;
         }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Envelope(partition, message));
@@ -114,10 +131,10 @@ public final class RaftTransport {
     }
 
     private void sendBatch(NodeId to, List<Envelope> envelopes) {
-        long millis = replicas.clock().ownMillis();
-        long nanos = replicas.clock().nanos();
-        long echo = replicas.resources().roundTrips().echoFor(to, nanos);
-        var space = replicas.resources().disks().of(self);
+        long millis = clock.ownMillis();
+        long nanos = clock.nanos();
+        long echo = roundTrips.echoFor(to, nanos);
+        var space = disks.of(self);
         network.accept(to, new MessageBatch(self, to, millis, nanos, echo, space, List.copyOf(envelopes)));
     }
 
@@ -127,9 +144,9 @@ public final class RaftTransport {
             LOG.warn("Messages from {} for {} arrived at {}", batch.from(), batch.to(), self);
             return;
         }
-        replicas.resources().roundTrips().heard(batch, replicas.clock().nanos());
-        replicas.clock().heard(batch.from(), batch.sentMillis());
-        replicas.resources().disks().heard(batch.from(), batch.space());
+        roundTrips.heard(batch, clock.nanos());
+        clock.heard(batch.from(), batch.sentMillis());
+        disks.heard(batch.from(), batch.space());
         Round.run(() -> {
             for (var envelope : batch.envelopes()) {
                 var replica = replicas.get(envelope.partition());
@@ -142,7 +159,7 @@ public final class RaftTransport {
 
     /** Broadcasts this node's disk space level and clock. Call this at least once a second. */
     public synchronized void report(DiskSpace space) {
-        replicas.resources().disks().heard(self, space);
+        disks.heard(self, space);
         nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));
     }
 

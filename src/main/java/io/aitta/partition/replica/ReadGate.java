@@ -8,17 +8,18 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.AppliedRemovals;
 import io.aitta.kv.Queries;
+import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WatermarkCheck;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.RequestWatch;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
@@ -32,12 +33,14 @@ import io.aitta.storage.rocksdb.StoreException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,37 +84,40 @@ public final class ReadGate {
     private final ReplicaStore store;
     private final ReadLocks locks;
     private final ReplicaProgress progress;
-    private final NodeResources resources;
+    private final Supplier<OptionalLong> corruptSinceNanos;
     private final Generation generation;
     private final NodeClock clock;
+    private final ColdReads coldReads;
     private final RequestWatch watch;
     private final LongAdder readsServed;
-    private final Consumer<Invariant.Broken> onBroken;
     private final StalenessTracker staleness = new StalenessTracker();
     private final Semaphore commands = new Semaphore(MAX_CONCURRENT_COMMANDS);
 
-    /** @param onBroken is told, on the reading thread, of each invariant that a read breaks */
+    /** @param corruptSinceNanos when corrupt data was found on this node; empty if none was found */
     ReadGate(
             NodeId self,
             PartitionId id,
             ReplicaStore store,
             ReplicaProgress progress,
-            NodeResources resources,
             Generation generation,
-            Consumer<Invariant.Broken> onBroken) {
-        this.onBroken = onBroken;
+            NodeClock clock,
+            ColdReads coldReads,
+            RequestWatch watch,
+            RemovalHistory removals,
+            LongAdder readsServed,
+            Supplier<OptionalLong> corruptSinceNanos) {
         this.self = self;
         this.id = id;
         this.store = store;
         this.locks = new ReadLocks(store);
-        this.removals =
-                new AppliedRemovals(resources.removals(), store.applyState().getRevision());
+        this.removals = new AppliedRemovals(removals, store.applyState().getRevision());
         this.progress = progress;
-        this.resources = resources;
+        this.corruptSinceNanos = corruptSinceNanos;
         this.generation = generation;
-        this.clock = resources.clock();
-        this.watch = resources.stalls().stuck().requestsOf(id);
-        this.readsServed = resources.counters().readsServed();
+        this.clock = clock;
+        this.coldReads = coldReads;
+        this.watch = watch;
+        this.readsServed = readsServed;
     }
 
     /** Stores evidence of how fresh this replica is: see {@link StalenessTracker}. */
@@ -154,8 +160,7 @@ public final class ReadGate {
      */
     public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
         try {
-            return resources
-                    .coldReads()
+            return coldReads
                     .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
                     .filter(reading -> acceptsPart || reading.outcomes().size() == gets.size());
         } catch (KeyLocked locked) {
@@ -273,7 +278,7 @@ public final class ReadGate {
         } catch (Invariant.Broken broken) {
             // A read changes nothing, so a restart of the replica would repair nothing.
             ReadBugs.log(id, broken);
-            onBroken.accept(broken);
+            progress.noteFailure(broken);
             throw new StoreException(Exceptions.messageOf(broken), broken);
         }
     }
@@ -293,8 +298,8 @@ public final class ReadGate {
      * this replica serves what it can still read: checksums keep it from returning wrong values.
      */
     public boolean leavesReadsToPeers() {
-        Long since = resources.corruptSinceNanos();
-        if (since == null) {
+        var since = corruptSinceNanos.get();
+        if (since.isEmpty()) {
             return false;
         }
         var now = progress.raft();
@@ -304,7 +309,7 @@ public final class ReadGate {
         }
         boolean awaitsTransfer = now.membership().voters().size() > 1
                 && now.quorumReachable()
-                && clock.nanos() - since < CORRUPT_GRACE_NANOS;
+                && clock.nanos() - since.getAsLong() < CORRUPT_GRACE_NANOS;
         return awaitsTransfer
                 || now.primary().filter(primary -> !primary.equals(self)).isPresent();
     }

@@ -7,7 +7,8 @@ import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.space.WrongPartition;
-import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
+import io.aitta.metrics.TransactionMetrics;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
@@ -46,7 +47,10 @@ final class ReadQueue {
     private static final long SHARED_LOCK_WAIT_NANOS = Duration.ofMillis(100).toNanos();
 
     private final LocalReplica local;
-    private final ReplicaContext context;
+    private final ReplicaRefs refs;
+    private final BulkReader bulkReads;
+    private final ColdReads coldReads;
+    private final TransactionMetrics transactions;
     private final ReplicaLimits limits;
     /** Reads that wait for the lease, or for a primary to which they can be forwarded, in arrival order. */
     private final ArrayDeque<Replica.Read> forPrimary = new ArrayDeque<>();
@@ -62,10 +66,19 @@ final class ReadQueue {
     /** The number of reads whose rows the I/O threads are loading. */
     private final AtomicInteger loading = new AtomicInteger();
 
-    ReadQueue(LocalReplica local, ReplicaContext context) {
+    ReadQueue(
+            LocalReplica local,
+            ReplicaLimits limits,
+            ReplicaRefs refs,
+            BulkReader bulkReads,
+            ColdReads coldReads,
+            TransactionMetrics transactions) {
         this.local = local;
-        this.context = context;
-        this.limits = context.limits();
+        this.refs = refs;
+        this.bulkReads = bulkReads;
+        this.coldReads = coldReads;
+        this.transactions = transactions;
+        this.limits = limits;
     }
 
     private static long sessionIndex(Replica.Read read) {
@@ -225,14 +238,12 @@ final class ReadQueue {
             return waitAtLock(read, locksBefore);
         }
         if (!(read.query() instanceof Query.Keys keys)) {
-            return rejectingFailures(read, () -> local.resources().stalls().watch(() -> startBulk(read, level)));
+            return rejectingFailures(read, () -> local.callStore(() -> startBulk(read, level)));
         }
         try {
             Supplier<Optional<ReadGate.Reading>> fromCaches =
-                    () -> local.resources().coldReads().withoutWaiting(() -> local.reads()
-                            .readFirst(keys.gets(), level));
-            return rejectingFailures(
-                    read, () -> sendIfPresent(read, local.resources().stalls().watch(fromCaches)));
+                    () -> coldReads.withoutWaiting(() -> local.reads().readFirst(keys.gets(), level));
+            return rejectingFailures(read, () -> sendIfPresent(read, local.callStore(fromCaches)));
         } catch (RowReader.NotCached cold) {
             setAside(read, keys, level);
             return true;
@@ -262,7 +273,7 @@ final class ReadQueue {
         }
         atLock.add(read);
         local.readsWaitAtLock = true;
-        local.transactions.lockWaited(local.id());
+        transactions.lockWaited(local.id());
         return true;
     }
 
@@ -280,7 +291,7 @@ final class ReadQueue {
         loading.incrementAndGet();
         var trials = local.trials().ofReads(keys.gets());
         var time = LoadTime.until(read.deadlineNanos(), local::nowNanos);
-        local.loadRows(trials, IoThreads.Priority.REQUEST, time, () -> {
+        coldReads.load(local.rowSource(), trials, IoThreads.Priority.REQUEST, time, () -> {
             loading.decrementAndGet();
             if (read.isLate(local.nowNanos())) {
                 read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed while the read waited for the disk");
@@ -333,7 +344,7 @@ final class ReadQueue {
                 .orElse(0L);
         Consumer<Optional<BulkReply>> then =
                 result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));
-        return context.storage().bulkReads().tryStart(local, read.query(), level, read.deadlineNanos(), then);
+        return bulkReads.tryStart(local, read.query(), level, read.deadlineNanos(), then);
     }
 
     /**
@@ -342,7 +353,7 @@ final class ReadQueue {
      */
     private void requeue(Replica.Read read) {
         if (read.hops() < Replica.MAX_HOPS) {
-            read.forward(context.peers().refs().of(local.id(), local.node()));
+            read.forward(refs.of(local.id(), local.node()));
         } else {
             read.reject(ErrorReason.NO_PRIMARY, "no replica of " + local.id() + " stayed fresh enough during the read");
         }

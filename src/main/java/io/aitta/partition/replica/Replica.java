@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.ReplicaState.Lingering;
 import io.aitta.partition.replica.ReplicaState.LogFailed;
@@ -13,6 +14,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.ErrorReason;
@@ -23,7 +25,10 @@ import io.aitta.raft.Term;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.ChildFailed;
@@ -59,6 +64,12 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class Replica extends AbstractBehavior<Replica.Command> {
+    /** The dispatcher for replicas and for the rest of the write path. */
+    public static final String DISPATCHER = "aitta.replica-dispatcher";
+
+    /** The dispatcher for bulk reads and writes of the store. */
+    public static final String BULK_DISPATCHER = "aitta.bulk-dispatcher";
+
     public sealed interface Command {}
 
     /**
@@ -268,12 +279,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** Creates the actor of the binlog. */
     @FunctionalInterface
     public interface LogFactory {
-        Behavior<ReplicaLog.Command> create(
-                PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight);
+        Behavior<ReplicaLog.Command> create(LocalReplica local, InFlightWrites inFlight);
     }
 
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final LocalReplicas replicas;
+    private final RaftTransport transport;
+    private final ReplicaMetrics metrics;
+    private final ReplicaCounters counters;
+    private final BiConsumer<PartitionId, Term> onPrimary;
     private final LogFactory logs;
     private final Consumer<ActorRef<Command>> passivate;
     private final TimerScheduler<Command> timers;
@@ -288,44 +302,37 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** When the current log's last primary transfer that is known to be over began; 0 if there is none. */
     private long endedTransferNanos;
 
-    /** @param passivate asks the shard to send {@link Signal#STOP}, and to buffer later messages to this entity */
-    public static Behavior<Command> create(
-            PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Command>> passivate) {
-        return create(id, replicaContext, passivate, ReplicaLog::create);
-    }
-
-    public static Behavior<Command> create(
-            PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Command>> passivate, LogFactory logs) {
-        Behavior<Command> replica = Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new Replica(context, timers, id, replicaContext, passivate, logs)));
-        return WatchedActor.of(id, replicaContext, replica);
-    }
-
-    private Replica(
+    /**
+     * @param requests creates the queues, given this replica's current state
+     * @param passivate asks the shard to send {@link Signal#STOP}, and to buffer later messages to this entity
+     */
+    Replica(
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
-            PartitionId id,
-            ReplicaContext replicaContext,
+            LocalReplica local,
+            Function<Supplier<ReplicaState>, WaitingRequests> requests,
             Consumer<ActorRef<Command>> passivate,
-            LogFactory logs) {
+            LogFactory logs,
+            LocalReplicas replicas,
+            RaftTransport transport,
+            ReplicaMetrics metrics,
+            ReplicaCounters counters,
+            BiConsumer<PartitionId, Term> onPrimary) {
         super(context);
-        this.id = id;
-        this.replicaContext = replicaContext;
+        this.id = local.id();
+        this.replicas = replicas;
+        this.transport = transport;
+        this.metrics = metrics;
+        this.counters = counters;
+        this.onPrimary = onPrimary;
         this.passivate = passivate;
         this.logs = logs;
         this.timers = timers;
-        this.local = new LocalReplica(
-                replicaContext.self(),
-                id,
-                context.getSelf(),
-                replicaContext.store().replica(id),
-                replicaContext.replicas(),
-                replicaContext.metrics(),
-                Generation.of(id, replicaContext.placements()));
-        this.requests = new WaitingRequests(id, replicaContext, local, timers, () -> state);
+        this.local = local;
+        this.requests = requests.apply(() -> state);
         startLog();
-        replicaContext.replicas().add(local);
-        if (replicaContext.replicas().leaving().contains(id)) {
+        replicas.add(local);
+        if (replicas.leaving().contains(id)) {
             // ReplicaHost may have started the removal before this replica was registered, in which case it will not
             // stop it.
             context.getSelf().tell(Signal.RETIRE);
@@ -396,8 +403,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void noteEndOfTransfer(Status status, long begunNanos) {
         if (requests.primaryElsewhere(status).isPresent()) {
             long waited = local.nowNanos() - begunNanos;
-            local.resources().counters().primaryTransfers().add(waited);
-            replicaContext.metrics().primaryTransferred(waited);
+            counters.primaryTransfers().add(waited);
+            metrics.primaryTransferred(waited);
             endedTransferNanos = begunNanos;
         } else if (status.role() == Status.Role.PRIMARY && !status.transferring()) {
             // The primary transfer has failed.
@@ -409,21 +416,19 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (status.serving() && status.term().isNewerThan(reportedTerm)) {
             reportedTerm = status.term();
             restartAfter = RESTART_MIN;
-            replicaContext.metrics().elected();
-            replicaContext.observers().onPrimary().accept(id, status.term());
+            metrics.elected();
+            onPrimary.accept(id, status.term());
         }
     }
 
     // ---- starting and stopping the log -------------------------------------------------------------------------
 
     private void startLog() {
-        inFlight = new InFlightWrites(replicaContext.replicas().clock()::nanos, replicaContext.metrics());
+        inFlight = new InFlightWrites(local::nowNanos, metrics);
         requests.onLogStarted();
         endedTransferNanos = 0;
         var log = getContext()
-                .spawnAnonymous(
-                        WatchedActor.of(id, replicaContext, logs.create(id, replicaContext, local, inFlight)),
-                        Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER));
+                .spawnAnonymous(logs.create(local, inFlight), Props.empty().withDispatcherFromConfig(DISPATCHER));
         getContext().watch(log);
         local.logStarted(log);
     }
@@ -439,9 +444,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             return onLogStopped(stopping);
         }
         state = new LogFailed(withdraw());
-        inFlight.respondAllUnknown("the binlog of " + id + " on " + replicaContext.self() + " failed");
+        inFlight.respondAllUnknown("the binlog of " + id + " on " + local.node() + " failed");
         state.resigned().ifPresent(this::announceResignation);
-        replicaContext.metrics().binlogFailed();
+        metrics.binlogFailed();
         getContext().getLog().warn("The binlog of {} stopped; it is opened again in {}", id, restartAfter);
         timers.startSingleTimer(Signal.RESTART_LOG, restartAfter);
         restartAfter =
@@ -465,15 +470,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      */
     private void announceResignation(Status resigned) {
         for (var peer : resigned.membership().all()) {
-            if (!peer.equals(replicaContext.self())) {
-                replicaContext.peers().raft().post(id, peer, new PeerMessage.Resigned(resigned.term()));
+            if (!peer.equals(local.node())) {
+                transport.post(id, peer, new PeerMessage.Resigned(resigned.term()));
             }
         }
     }
 
     private Behavior<Command> onLogTerminated(Terminated terminated) {
         if (terminated instanceof ChildFailed failed) {
-            local.noteFailure(failed.getCause());
+            local.progress().noteFailure(failed.getCause());
         }
         getContext().getSelf().tell(Signal.LOG_GONE);
         return this;
@@ -512,7 +517,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
         boolean isLogGone = state instanceof LogFailed;
         var successor = requests.successor();
-        replicaContext.replicas().remove(local);
+        replicas.remove(local);
         var stopping = new Stopping(cause, successor, withdraw());
         state = stopping;
         requests.letSessionsWaitForPrimary();
@@ -551,14 +556,14 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private Behavior<Command> onPostStop() {
-        replicaContext.replicas().remove(local);
+        replicas.remove(local);
         local.progress().withdraw();
         local.electionTicket.setRunning(false);
         requests.takeBackProposal(inFlight);
-        inFlight.respondAllUnknown("node " + replicaContext.self() + " stopped");
+        inFlight.respondAllUnknown("node " + local.node() + " stopped");
         var message = state.isRetired()
-                ? "the replica of " + id + " on " + replicaContext.self() + " was removed"
-                : "node " + replicaContext.self() + " is stopping";
+                ? "the replica of " + id + " on " + local.node() + " was removed"
+                : "node " + local.node() + " is stopping";
         requests.rejectAll(ErrorReason.STOPPING, message);
         requests.chargeWrites();
         local.cachedEntries.clear();

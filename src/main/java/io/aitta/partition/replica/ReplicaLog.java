@@ -16,6 +16,7 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Ready;
 import io.aitta.storage.journal.BinlogState;
+import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.topology.ReplicaEnd;
 import io.aitta.topology.reconciler.PartitionReport;
@@ -24,13 +25,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.TypedActorContext;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.persistence.typed.EventAdapter;
 import org.apache.pekko.persistence.typed.PersistenceId;
 import org.apache.pekko.persistence.typed.RecoveryCompleted;
@@ -158,33 +160,13 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     private final LogContext logContext;
     private final ActorContext<Command> context;
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final Binlogs binlogs;
+    private final Supplier<CompletionStage<Void>> flushStore;
+    private final BiFunction<BinlogState, BinlogHistory, LogStartup> startups;
     private final LocalReplica local;
     private final Corruption corruption;
 
     private Phase phase = new Replaying();
-
-    public static Behavior<Command> create(
-            PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight) {
-        return create(id, replicaContext, local, inFlight, Proposer::of);
-    }
-
-    static Behavior<Command> create(
-            PartitionId id,
-            ReplicaContext replicaContext,
-            LocalReplica local,
-            InFlightWrites inFlight,
-            Function<ProposerContext, Proposer> proposers) {
-        return Behaviors.setup(context -> Behaviors.withTimers(timers -> new ReplicaLog(
-                id,
-                new LogContext(
-                        context,
-                        timers,
-                        replicaContext,
-                        local,
-                        inFlight,
-                        proposers.apply(new ProposerContext(local, replicaContext, context.getSelf(), timers))))));
-    }
 
     /** The persistence id. It has the node's name, because several nodes may share a database. */
     public static String persistenceId(NodeId node, PartitionId partition) {
@@ -195,14 +177,22 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         return node + "|";
     }
 
-    private ReplicaLog(PartitionId id, LogContext logContext) {
-        super(PersistenceId.ofUniqueId(persistenceId(logContext.node().self(), id)));
+    ReplicaLog(
+            LogContext logContext,
+            Corruption corruption,
+            Binlogs binlogs,
+            Supplier<CompletionStage<Void>> flushStore,
+            BiFunction<BinlogState, BinlogHistory, LogStartup> startups) {
+        super(PersistenceId.ofUniqueId(
+                persistenceId(logContext.local().node(), logContext.local().id())));
         this.logContext = logContext;
         this.context = logContext.actor();
-        this.id = id;
-        this.replicaContext = logContext.node();
+        this.id = logContext.local().id();
+        this.binlogs = binlogs;
+        this.flushStore = flushStore;
+        this.startups = startups;
         this.local = logContext.local();
-        this.corruption = local.resources().corruption();
+        this.corruption = corruption;
     }
 
     /**
@@ -216,12 +206,12 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     @Override
     public String journalPluginId() {
-        return replicaContext.binlogs().pluginsOf(persistenceId().id()).journal();
+        return binlogs.pluginsOf(persistenceId().id()).journal();
     }
 
     @Override
     public String snapshotPluginId() {
-        return replicaContext.binlogs().pluginsOf(persistenceId().id()).snapshotStore();
+        return binlogs.pluginsOf(persistenceId().id()).snapshotStore();
     }
 
     @Override
@@ -233,7 +223,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
     public EventHandler<BinlogState, BinlogEvent> eventHandler() {
         return (state, event) -> {
             if (phase instanceof Replaying) {
-                return LogStartup.recovering(local, () -> state.evolve(event));
+                return LogStartup.recovering(id, corruption, () -> state.evolve(event));
             }
             // Pekko applies a new event before it writes the event, so a wrong one never reaches the disk.
             state.checkNext(event, local.appliedIndex());
@@ -282,9 +272,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
         }
         if (action instanceof LogAction.FlushStore flush) {
             phase = new Installing(log, flush.rest());
-            context.pipeToSelf(
-                    local.resources().sharedFlush().request(replicaContext.store(), context.getSystem()),
-                    (done, failure) -> new SnapshotFlushed(failure));
+            context.pipeToSelf(flushStore.get(), (done, failure) -> new SnapshotFlushed(failure));
         } else {
             Invariant.checkKind(action, action instanceof LogAction.Done);
         }
@@ -306,9 +294,8 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
 
     /** @param state is changed in place from now on, so the parts of this actor can keep it */
     private void onRecovered(BinlogState state) {
-        var history = BinlogHistory.of(
-                state.history(), replicaContext.binlogs(), persistenceId().id(), corruption);
-        var startup = new LogStartup(logContext, state, history);
+        var history = BinlogHistory.of(state.history(), binlogs, persistenceId().id(), corruption);
+        var startup = startups.apply(state, history);
         phase = new Loading(startup);
         startup.loadEntries();
     }
@@ -331,7 +318,7 @@ public final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, B
                 checkpointRow);
         long to = state.purgeableTo();
         if (to > 0) {
-            replicaContext.binlogs().purge(persistenceId().id(), to).whenComplete((done, failure) -> {
+            binlogs.purge(persistenceId().id(), to).whenComplete((done, failure) -> {
                 if (failure != null) {
                     context.getSystem().log().warn("Purging the binlog of {} up to row {} failed", id, to, failure);
                 }

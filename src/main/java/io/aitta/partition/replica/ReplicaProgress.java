@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import com.google.common.base.Throwables;
+import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ReplicaStatus.Closed;
 import io.aitta.partition.replica.ReplicaStatus.Open;
@@ -7,6 +9,7 @@ import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +46,8 @@ public final class ReplicaProgress {
     private volatile boolean awaitsSnapshot;
 
     private volatile boolean requestsWait;
+
+    private volatile @Nullable String brokenInvariant;
 
     /** @param changesOfNode see {@link LocalReplicas#changes} */
     ReplicaProgress(PartitionId id, ReplicaStore store, StallDetector stalls, LongAdder changesOfNode) {
@@ -165,5 +170,19 @@ public final class ReplicaProgress {
     public void notifyListeners() {
         changesOfNode.increment();
         listeners.forEach(Runnable::run);
+    }
+
+    /** The first invariant that the log or a read has broken. A restart of the log does not clear it: the data may be wrong. */
+    public Optional<String> brokenInvariant() {
+        return Optional.ofNullable(brokenInvariant);
+    }
+
+    /** Remembers the failure if a broken invariant has caused it. Any thread may call it. */
+    void noteFailure(Throwable failure) {
+        for (var cause : Throwables.getCausalChain(failure)) {
+            if (cause instanceof Invariant.Broken && brokenInvariant == null) {
+                brokenInvariant = cause.getMessage();
+            }
+        }
     }
 }

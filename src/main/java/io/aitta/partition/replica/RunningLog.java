@@ -3,7 +3,9 @@ package io.aitta.partition.replica;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
+import io.aitta.health.ClusterHealth;
 import io.aitta.kv.rows.ApplyStates;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.ReplicaLog.CheckLocks;
 import io.aitta.partition.replica.ReplicaLog.Command;
 import io.aitta.partition.replica.ReplicaLog.ConnectionLost;
@@ -20,6 +22,7 @@ import io.aitta.partition.replica.ReplicaLog.ReportEnd;
 import io.aitta.partition.replica.ReplicaLog.Resume;
 import io.aitta.partition.replica.ReplicaLog.SplitIfDue;
 import io.aitta.partition.replica.ReplicaLog.WakeUp;
+import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Effect.Reason;
 import io.aitta.raft.Input;
@@ -49,7 +52,11 @@ final class RunningLog {
 
     private final ActorContext<Command> context;
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final LocalReplicas replicas;
+    private final LocalSplits splits;
+    private final ClusterHealth health;
+    private final WritePacer pacer;
+    private final ReplicaMetrics metrics;
     private final LocalReplica local;
     private final InFlightWrites inFlight;
     private final Proposer proposer;
@@ -60,10 +67,23 @@ final class RunningLog {
     /** When this replica has last proposed a batch. */
     private long proposedNanos;
 
-    RunningLog(LogContext log, BinlogState state, RaftNode raft, RaftDriver driver) {
+    RunningLog(
+            LogContext log,
+            BinlogState state,
+            RaftNode raft,
+            RaftDriver driver,
+            LocalReplicas replicas,
+            LocalSplits splits,
+            ClusterHealth health,
+            WritePacer pacer,
+            ReplicaMetrics metrics) {
         this.context = log.actor();
         this.id = log.local().id();
-        this.replicaContext = log.node();
+        this.replicas = replicas;
+        this.splits = splits;
+        this.health = health;
+        this.pacer = pacer;
+        this.metrics = metrics;
         this.local = log.local();
         this.inFlight = log.inFlight();
         this.proposer = log.proposer();
@@ -76,9 +96,13 @@ final class RunningLog {
         return driver;
     }
 
+    RaftNode raft() {
+        return raft;
+    }
+
     /** @param input tells {@link RaftNode} whether to bootstrap or join its group */
     LogAction enterGroup(Input input) {
-        replicaContext.splits().parentOf(id).ifPresent(from -> prepareElection(from.id()));
+        splits.parentOf(id).ifPresent(from -> prepareElection(from.id()));
         return driver.decide(input);
     }
 
@@ -90,7 +114,7 @@ final class RunningLog {
     private void prepareElection(PartitionId from) {
         driver.inform(new Input.Committed(LogIndex.ZERO.next(), Term.ZERO));
         if (LocalSplits.isNewChild(local.store().applyState())) {
-            var beside = replicaContext.replicas().get(from);
+            var beside = replicas.get(from);
             driver.inform(new Input.Forked(beside != null && beside.isPrimary()));
         }
     }
@@ -160,7 +184,7 @@ final class RunningLog {
         if (command instanceof Reachability change) {
             proposer.forgetWaitersOf(change.node());
             // Read the current health, because it may have changed again since the message was sent.
-            return replicaContext.health().isConnected(change.node(), id)
+            return health.isConnected(change.node(), id)
                     ? new Input.PeerReachable(change.node())
                     : new Input.PeerUnreachable(change.node());
         }
@@ -207,8 +231,8 @@ final class RunningLog {
             local.actor().tell(new Replica.Appended(List.of()));
             return LogAction.DONE;
         }
-        replicaContext.metrics().expired(proposal.expiredKeys());
-        local.resources().pacer().proposed(proposal.entry().length, local.nowNanos());
+        metrics.expired(proposal.expiredKeys());
+        pacer.proposed(proposal.entry().length, local.nowNanos());
         local.writeLimit().proposed(proposal.entry().length + History.ROW_OVERHEAD_BYTES, local.nowNanos());
         proposedNanos = local.nowNanos();
         return driver.appendBatch(proposal.entry());
@@ -220,19 +244,14 @@ final class RunningLog {
                 && local.generation.isHidden().getAsBoolean()
                 && local.nowNanos() - proposedNanos < MAX_LOAD_WAIT_NANOS
                 && status.membership().all().stream()
-                        .anyMatch(peer -> raft.lagOf(peer).orElse(0) > MAX_LOAD_LAG
-                                && replicaContext.health().isConnected(peer, id));
+                        .anyMatch(peer -> raft.lagOf(peer).orElse(0) > MAX_LOAD_LAG && health.isConnected(peer, id));
     }
 
     private Optional<PartitionReport> report() {
         var status = raft.status(local.nowNanos());
         return raft.group()
                 .map(group -> PartitionReport.of(
-                        id,
-                        replicaContext.self(),
-                        status,
-                        group,
-                        local.slowedFor().orElse(null)));
+                        id, local.node(), status, group, local.slowedFor().orElse(null)));
     }
 
     private LogAction perform(Perform perform) {
@@ -244,12 +263,11 @@ final class RunningLog {
             perform.response()
                     .complete(Optional.of(new Declined(
                             adminCommand,
-                            replicaContext.self() + " is not primary in term " + adminCommand.term() + " but "
-                                    + status.role() + " in term " + status.term())));
+                            local.node() + " is not primary in term " + adminCommand.term() + " but " + status.role()
+                                    + " in term " + status.term())));
             return LogAction.DONE;
         }
-        if (adminCommand instanceof ReplicaCommand.Transfer transfer
-                && replicaContext.health().isStopping(transfer.target())) {
+        if (adminCommand instanceof ReplicaCommand.Transfer transfer && health.isStopping(transfer.target())) {
             // The orchestrator may have decided this before it heard of the stop.
             perform.response().complete(Optional.of(new Declined(adminCommand, transfer.target() + " is stopping")));
             return LogAction.DONE;
@@ -311,8 +329,7 @@ final class RunningLog {
         var checkpoint = state.durable().checkpoint();
         var needed = raft.neededAfter();
         needed.entrySet()
-                .removeIf(peer -> !checkpoint.isAfter(peer.getValue())
-                        && replicaContext.health().isConnected(peer.getKey(), id));
+                .removeIf(peer -> !checkpoint.isAfter(peer.getValue()) && health.isConnected(peer.getKey(), id));
         local.publishLaggingPeers(needed);
     }
 }

@@ -22,7 +22,7 @@ import java.util.concurrent.CompletionStage;
  * Reports where the logs of a node's replicas end, as {@link StoppedReplicas} does, but while the replicas run.
  * Thread-safe.
  */
-public record RunningReplicas(LocalReplicas replicas, Store store) {
+public record RunningReplicas(LocalReplicas replicas, Participation participation, Store store) {
     /** Whether a replica has yet to replay its binlog, so that {@link #ends} would miss entries. */
     public boolean areStarting() {
         return replicas.pendingStarts().any() || replicas.all().stream().anyMatch(LocalReplica::isStarting);

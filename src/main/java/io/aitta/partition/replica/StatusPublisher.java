@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
+import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.ReplicaStatus.Open;
 import io.aitta.raft.RaftNode;
 import io.aitta.raft.Status;
@@ -16,7 +17,8 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 final class StatusPublisher {
     private final RaftNode raft;
-    private final ReplicaContext replicaContext;
+    private final ClusterHealth health;
+    private final long leaseNanos;
     private final LocalReplica local;
     private final ReplicaProgress progress;
     private final Proposer proposer;
@@ -25,18 +27,14 @@ final class StatusPublisher {
     /** See {@link Open#transferBegunNanos}. */
     private long transferBegunNanos;
 
-    StatusPublisher(
-            RaftNode raft,
-            ReplicaContext replicaContext,
-            LocalReplica local,
-            Proposer proposer,
-            ActorRef<ReplicaLog.Command> log) {
+    StatusPublisher(LogContext log, RaftNode raft, ClusterHealth health, long leaseNanos) {
         this.raft = raft;
-        this.replicaContext = replicaContext;
-        this.local = local;
+        this.health = health;
+        this.leaseNanos = leaseNanos;
+        this.local = log.local();
         this.progress = local.progress();
-        this.proposer = proposer;
-        this.log = log;
+        this.proposer = log.proposer();
+        this.log = log.actor().getSelf();
     }
 
     /** Revokes the lease for local readers before a message is sent that may make another replica primary. */
@@ -107,8 +105,7 @@ final class StatusPublisher {
                 "a primary would serve reads at index %d, although %d is committed",
                 applied,
                 committed);
-        long leasedSinceNanos =
-                now.leasedSinceNanos(replicaContext.tuning().replication().leaseNanos());
+        long leasedSinceNanos = now.leasedSinceNanos(leaseNanos);
         return new Open(now, leasedSinceNanos, proposer.isSplitting(), proposer.mayOverlap(), transferBegunNanos);
     }
 
@@ -128,7 +125,7 @@ final class StatusPublisher {
 
     private void reportUnreachable(List<NodeId> peers) {
         for (var peer : peers) {
-            if (!peer.equals(replicaContext.self()) && !replicaContext.health().isConnected(peer, local.id())) {
+            if (!peer.equals(local.node()) && !health.isConnected(peer, local.id())) {
                 log.tell(new ReplicaLog.Reachability(peer));
             }
         }

@@ -12,6 +12,8 @@ import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.partition.replica.ReplicaLog.Propose;
+import io.aitta.partition.replica.flow.StuckReplicas;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
@@ -47,7 +49,8 @@ final class TurnProposer implements Proposer {
     private record Connection(Requester lane, int number) {}
 
     private final LocalReplica local;
-    private final ReplicaContext node;
+    private final Placements placements;
+    private final StuckReplicas stuck;
     private final ProposerContext context;
     private final TurnTransport transport;
     private final Reconnaissance reconnaissance;
@@ -70,12 +73,14 @@ final class TurnProposer implements Proposer {
     private SlotMap slotMap = new SlotMap(Map.of());
 
     /** @param guesses see {@link Reconnaissance#tries} */
-    TurnProposer(ProposerContext context, AttemptThreads threads, int guesses) {
+    TurnProposer(
+            ProposerContext context, TurnTransport transport, Placements placements, StuckReplicas stuck, int guesses) {
 
         this.context = context;
         this.local = context.local;
-        this.node = context.node;
-        this.transport = new TurnTransport(local, node.replicas(), threads);
+        this.placements = placements;
+        this.stuck = stuck;
+        this.transport = transport;
         this.reconnaissance = new Reconnaissance(guesses, transport::hintsOf);
     }
 
@@ -100,15 +105,14 @@ final class TurnProposer implements Proposer {
                     .map(write -> new Evaluator.Request(
                             write.stamp(), write.operations(), write.tags(), Set.of(), write.deadlines()))
                     .toList();
-            current.begin(requests, local.nowMicros(), node.limits().batchBytes(), batch.mostOperations());
+            current.begin(requests, local.nowMicros(), context.limits.batchBytes(), batch.mostOperations());
             proceed(current);
         }
         if (!current.isEvaluated()) {
             held = batch;
             return Optional.empty();
         }
-        var proposal =
-                context.proposalOf(batch.writes(), local.resources().stalls().watch(current::finish));
+        var proposal = context.proposalOf(batch.writes(), local.callStore(current::finish));
         proposal.writes().forEach(evaluated -> noteSetAside(evaluated.write(), evaluated.outcomes()));
         return Optional.of(proposal);
     }
@@ -124,7 +128,7 @@ final class TurnProposer implements Proposer {
     private void noteSetAside(Replica.Write write, List<byte[]> outcomes) {
         for (int i = 0; i < Math.min(outcomes.size(), write.tags().size()); i++) {
             if (Operations.kindOf(outcomes.get(i)) == Outcome.KindCase.LOCKED
-                    && setAside.size() < node.limits().batchOperations()) {
+                    && setAside.size() < context.limits.batchOperations()) {
                 setAside.add(new Connection(
                         write.replyTo(), Deferral.connectionOf(write.tags().get(i))));
             }
@@ -140,9 +144,9 @@ final class TurnProposer implements Proposer {
     }
 
     private void onCommitted(TurnSummary turn) {
-        local.transactions.turnCommitted(local.id(), turn.operations(), turn.roundTrips(), turn.nanos());
+        context.transactions.turnCommitted(local.id(), turn.operations(), turn.roundTrips(), turn.nanos());
         if (turn.hasLockedTable()) {
-            local.transactions.tableLocked();
+            context.transactions.tableLocked();
         }
     }
 
@@ -160,14 +164,11 @@ final class TurnProposer implements Proposer {
 
     private void launch(Coordinator sender, WaitingAttempt attempt) {
         transport.threads().execute(() -> {
-            long nanos = local.resources()
-                    .stalls()
-                    .stuck()
-                    .watch(local.id(), node.limits().executionTime().toNanos(), () -> {
-                        long beginNanos = System.nanoTime();
-                        attempt.run(transport);
-                        return System.nanoTime() - beginNanos;
-                    });
+            long nanos = stuck.watch(local.id(), context.limits.executionTime().toNanos(), () -> {
+                long beginNanos = System.nanoTime();
+                attempt.run(transport);
+                return System.nanoTime() - beginNanos;
+            });
             resume(sender, () -> local.load().worked(nanos));
         });
     }
@@ -183,7 +184,7 @@ final class TurnProposer implements Proposer {
 
     private void proceed(Coordinator current) {
         long beginNanos = System.nanoTime();
-        var messages = local.resources().stalls().watch(() -> current.proceed(attempt -> launch(current, attempt)));
+        var messages = local.callStore(() -> current.proceed(attempt -> launch(current, attempt)));
         local.load().worked(System.nanoTime() - beginNanos);
         messages.forEach(message ->
                 transport.send(message).thenAccept(response -> resume(current, () -> current.onResponse(response))));
@@ -233,22 +234,20 @@ final class TurnProposer implements Proposer {
             Invariant.check(!status.term().equals(term), "a term has a second coordinator");
             term = status.term();
             var store = local.store();
-            coordinator = local.resources()
-                    .stalls()
-                    .watch(() -> new Coordinator(
-                            store.rows(),
-                            store.applyState(),
-                            status.term().value(),
-                            context.settingsFor(status),
-                            this::currentSlotMap,
-                            reconnaissance));
+            coordinator = local.callStore(() -> new Coordinator(
+                    store.rows(),
+                    store.applyState(),
+                    status.term().value(),
+                    context.settingsFor(status),
+                    this::currentSlotMap,
+                    reconnaissance));
         }
         return coordinator;
     }
 
     /** The newest map that this node has known. */
     private SlotMap currentSlotMap() {
-        var current = node.placements().siblingsOf(local.id());
+        var current = placements.siblingsOf(local.id());
         if (current != partitions && !current.isEmpty()) {
             partitions = current;
             slotMap = new SlotMap(

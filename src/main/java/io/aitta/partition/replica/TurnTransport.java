@@ -4,6 +4,7 @@ import io.aitta.coordinator.RowSource;
 import io.aitta.coordinator.TurnMessage;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.cold.ColdReads;
+import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
@@ -17,9 +18,14 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Carries a coordinator's messages to the partitions of its table. Thread-safe. */
-record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptThreads threads) implements RowSource {
+record TurnTransport(
+        LocalReplica coordinator,
+        PartitionAccess access,
+        LocalReplicas replicas,
+        ColdReads coldReads,
+        AttemptThreads threads)
+        implements RowSource {
     CompletionStage<TurnMessage.Response> send(TurnMessage message) {
-        var access = replicas.partitions();
         var partition = coordinator.id().sibling(message.partition());
         long deadlineNanos = coordinator.nowNanos() + message.timeoutNanos();
         if (message instanceof TurnMessage.ReadRows read) {
@@ -61,8 +67,7 @@ record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptTh
     /** See {@link io.aitta.coordinator.Reconnaissance#hints}. */
     Optional<RowReader> hintsOf(int partition) {
         return Optional.ofNullable(replicas.get(coordinator.id().sibling(partition)))
-                .map(replica -> new InMemory(
-                        replica.store().rows(), replicas.resources().coldReads()));
+                .map(replica -> new InMemory(replica.store().rows(), coldReads));
     }
 
     private record InMemory(RowReader rows, ColdReads disk) implements RowReader {
@@ -84,6 +89,6 @@ record TurnTransport(LocalReplica coordinator, LocalReplicas replicas, AttemptTh
 
     @Override
     public boolean isLocal(int partition, long index) {
-        return replicas.partitions().localAppliedIndex(coordinator.id().sibling(partition)) >= index;
+        return access.localAppliedIndex(coordinator.id().sibling(partition)) >= index;
     }
 }

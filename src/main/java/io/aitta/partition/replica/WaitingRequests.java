@@ -3,6 +3,8 @@ package io.aitta.partition.replica;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.Pipelining;
+import io.aitta.health.ClusterHealth;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.partition.replica.Replica.Appended;
@@ -14,11 +16,16 @@ import io.aitta.partition.replica.Replica.Write;
 import io.aitta.partition.replica.ReplicaState.Forwarding;
 import io.aitta.partition.replica.ReplicaState.Running;
 import io.aitta.partition.replica.flow.QueueMemory;
+import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
+import io.aitta.partition.transport.DiskSpaceTracker;
+import io.aitta.partition.transport.NodeClock;
+import io.aitta.partition.transport.RoundTrips;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
+import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
 import java.time.Duration;
 import java.util.List;
@@ -36,18 +43,35 @@ import org.jspecify.annotations.Nullable;
  * rejected, never lost. Used only by the replica's actor.
  */
 final class WaitingRequests {
+    /** The limits and the conditions of the node that make a request wait, or reject it. */
+    record FlowControl(
+            ReplicaLimits limits,
+            RaftConfig replication,
+            QueueMemory queueMemory,
+            WritePacer pacer,
+            RoundTrips roundTrips,
+            DiskSpaceTracker disks,
+            StallDetector stalls) {}
+
     private static final Duration TICK = Duration.ofMillis(20);
     /** After this many hops, requests pause before they are forwarded, because the nodes disagree about the primary. */
     private static final int HOPS_WITHOUT_PAUSE = 3;
 
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final ReplicaRoutes routes;
+    private final ClusterHealth health;
+    private final NodeClock clock;
+    private final FlowControl flow;
     private final LocalReplica local;
     private final TimerScheduler<Replica.Command> timers;
     private final Supplier<ReplicaState> lifecycle;
     private final WriteQueue writes;
     private final QueueMemory.Account writeMemory;
     private final ReadQueue reads;
+
+    /** Decides whether it is worth proposing a batch that is not full before the earlier ones are committed. */
+    private final Pipelining pipelining = new Pipelining(this::roundTripToMajorityNanos);
+
     /** The batch that is being written to the binlog; null if there is none. */
     private @Nullable List<Write> proposing;
     /** The number of batches that were sent to the current {@link ReplicaLog} actor. */
@@ -63,20 +87,26 @@ final class WaitingRequests {
     private boolean leaseWanted;
 
     WaitingRequests(
-            PartitionId id,
-            ReplicaContext replicaContext,
             LocalReplica local,
             TimerScheduler<Replica.Command> timers,
-            Supplier<ReplicaState> lifecycle) {
-        this.id = id;
-        this.replicaContext = replicaContext;
+            Supplier<ReplicaState> lifecycle,
+            ReadQueue reads,
+            ReplicaRoutes routes,
+            ClusterHealth health,
+            NodeClock clock,
+            FlowControl flow) {
+        this.id = local.id();
+        this.routes = routes;
+        this.health = health;
+        this.clock = clock;
+        this.flow = flow;
         this.local = local;
         this.timers = timers;
         this.lifecycle = lifecycle;
-        this.writes = new WriteQueue(replicaContext.limits());
+        this.writes = new WriteQueue(flow.limits());
         // Topology changes are small, and may reduce the load on this node.
-        this.writeMemory = local.resources().queueMemory().newAccount(id.equals(PartitionId.META));
-        this.reads = new ReadQueue(local, replicaContext);
+        this.writeMemory = flow.queueMemory().newAccount(id.equals(PartitionId.META));
+        this.reads = reads;
     }
 
     // ---- writes -------------------------------------------------------------------------------------------------
@@ -90,7 +120,7 @@ final class WaitingRequests {
             write.reject(
                     ErrorReason.OVERLOADED,
                     writes.isEmpty()
-                            ? "too many writes wait on node " + replicaContext.self() + "; try again later"
+                            ? "too many writes wait on node " + local.node() + "; try again later"
                             : "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
                                     + " bytes waiting");
         }
@@ -116,8 +146,7 @@ final class WaitingRequests {
      */
     private void rejectGrowthIfDiskIsFull(Status status) {
         if (!id.equals(PartitionId.META)) {
-            local.resources()
-                    .disks()
+            flow.disks()
                     .growthRejection(status.membership())
                     .ifPresent(why ->
                             writes.removeMatching(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
@@ -160,14 +189,14 @@ final class WaitingRequests {
         if (local.isLoadingSessions) {
             return WriteDelay.COLD_SESSIONS;
         }
-        return replicaContext.replicas().clock().isSure() ? null : WriteDelay.CLOCK_UNSURE;
+        return clock.isSure() ? null : WriteDelay.CLOCK_UNSURE;
     }
 
     /** Why flow control holds the next batch back; null if it does not. Fixes {@link #pacedUntilNanos}. */
     private @Nullable WriteDelay delayByPacing(long now) {
         // Topology changes are not paced: they are small, and may reduce the load on the store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
-            pacedUntilNanos = OptionalLong.of(now + local.resources().pacer().delayNanos(now));
+            pacedUntilNanos = OptionalLong.of(now + flow.pacer().delayNanos(now));
         }
         if (pacedUntilNanos.orElse(now) - now > 0) {
             return WriteDelay.STORE_BACKLOG;
@@ -191,14 +220,14 @@ final class WaitingRequests {
         var throttle = local.throttle;
         pacedUntilNanos = OptionalLong.empty();
         int mostOperations =
-                throttle.mostOperations(writes.count(), replicaContext.limits().batchOperations());
+                throttle.mostOperations(writes.count(), flow.limits().batchOperations());
         var batch = writes.takeBatch(mostOperations, now, WaitingRequests::rejectLate);
         if (batch.isEmpty()) {
             return;
         }
 
         throttle.onBatchProposed(now);
-        local.pipelining.sent(now);
+        pipelining.sent(now);
         proposing = batch;
         proposed++;
         local.log().tell(new ReplicaLog.Propose(batch, mostOperations));
@@ -216,8 +245,15 @@ final class WaitingRequests {
         var published = local.progress().open();
         return published != null
                 && published.batchesMayOverlap()
-                && uncommitted < replicaContext.tuning().replication().maxUncommitted()
-                && (writes.hasFullBatch() || local.pipelining.allowsAnother(uncommitted, local.nowNanos()));
+                && uncommitted < flow.replication().maxUncommitted()
+                && (writes.hasFullBatch() || pipelining.allowsAnother(uncommitted, local.nowNanos()));
+    }
+
+    private long roundTripToMajorityNanos() {
+        var now = local.progress().raft();
+        return now == null
+                ? 0
+                : flow.roundTrips().nanosToMajority(now.membership().voters());
     }
 
     void onAppended(Appended appended) {
@@ -299,11 +335,11 @@ final class WaitingRequests {
         }
         var status = local.progress().statusFor(waitsForLog());
         reads.serveSessions();
-        var stall = local.resources().stalls().stall();
+        var stall = flow.stalls().stall();
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
         } else if (local.isStuck()) {
-            rejectAll(ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " is stuck");
+            rejectAll(ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + local.node() + " is stuck");
         } else if (status == null) {
             // The topology may still name this node as primary. Correcting the topology takes a write to _meta, so if
             // this is the replica of _meta, writes must still be forwarded.
@@ -335,10 +371,10 @@ final class WaitingRequests {
         } else if (!isPrimary) {
             // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
             primaryElsewhere(status)
-                    .filter(replicaContext.reachesReplicaOf(id))
+                    .filter(routes.reachesReplicaOf(id))
                     .or(() -> primaryByTopology(status))
                     .ifPresent(primary -> forward(primary, ticked));
-        } else if (replicaContext.health().hasSlowDisk(replicaContext.self())) {
+        } else if (health.hasSlowDisk(local.node())) {
             // The status shows the transfer until this replica has fsynced its vote. The topology may be seconds ahead.
             primaryByTopology().ifPresent(primary -> forward(primary, ticked));
         }
@@ -365,16 +401,14 @@ final class WaitingRequests {
 
     private void rejectForLackOfMajority(Status status) {
         var voters = status.membership().voters();
-        var stalled =
-                voters.stream().filter(replicaContext.health()::hasHungDisk).toList();
+        var stalled = voters.stream().filter(health::hasHungDisk).toList();
         var missing = voters.stream()
-                .filter(node -> !node.equals(replicaContext.self())
-                        && !replicaContext.health().isConnected(node, id))
+                .filter(node -> !node.equals(local.node()) && !health.isConnected(node, id))
                 .toList();
         var rejection = Rejection.unreachable(
                 stalled,
-                replicaContext.self() + " reaches no majority of the voters " + voters + " of partition " + id + ": "
-                        + missing + " cannot be reached");
+                local.node() + " reaches no majority of the voters " + voters + " of partition " + id + ": " + missing
+                        + " cannot be reached");
         rejectAll(rejection.reason(), rejection.message());
     }
 
@@ -394,7 +428,7 @@ final class WaitingRequests {
         if (!ticked && (writes.hopsOfFirst() >= HOPS_WITHOUT_PAUSE || reads.hopsOfFirst() >= HOPS_WITHOUT_PAUSE)) {
             return;
         }
-        var entity = replicaContext.peers().refs().of(id, primary);
+        var entity = routes.of(id, primary);
         writes.drain(write -> forward(write, entity));
         reads.drainForPrimary(read -> forward(read, entity));
     }
@@ -414,15 +448,15 @@ final class WaitingRequests {
      * from the primary, so its own status names none.
      */
     private Optional<NodeId> primaryByTopology(Status status) {
-        return status.membership().contains(replicaContext.self()) ? Optional.empty() : primaryByTopology();
+        return status.membership().contains(local.node()) ? Optional.empty() : primaryByTopology();
     }
 
     private Optional<NodeId> primaryByTopology() {
-        return replicaContext.placements().primaryOf(id).filter(replicaContext.reachesReplicaOf(id));
+        return routes.otherPrimary(id);
     }
 
     Optional<NodeId> primaryElsewhere(Status status) {
-        return status.primary().filter(node -> !node.equals(replicaContext.self()));
+        return status.primary().filter(node -> !node.equals(local.node()));
     }
 
     /**
@@ -430,9 +464,6 @@ final class WaitingRequests {
      * reachable replica, which may know the primary.
      */
     Optional<NodeId> successor() {
-        return local.status().flatMap(this::primaryElsewhere).or(() -> replicaContext
-                .placements()
-                .nodesFor(id, replicaContext.reachesReplicaOf(id))
-                .findFirst());
+        return local.status().flatMap(this::primaryElsewhere).or(() -> routes.otherHolder(id));
     }
 }

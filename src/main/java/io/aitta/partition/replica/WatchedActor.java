@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.flow.StuckReplicas;
+import java.time.Duration;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.BehaviorInterceptor;
 import org.apache.pekko.actor.typed.Signal;
@@ -17,16 +18,16 @@ final class WatchedActor extends BehaviorInterceptor<Object, Object> {
     private final StuckReplicas stuck;
     private final long limitNanos;
 
-    private WatchedActor(PartitionId id, ReplicaContext context) {
+    private WatchedActor(PartitionId id, StuckReplicas stuck, Duration limit) {
         super(Object.class);
         this.id = id;
-        this.stuck = context.replicas().resources().stalls().stuck();
-        this.limitNanos = context.limits().executionTime().toNanos();
+        this.stuck = stuck;
+        this.limitNanos = limit.toNanos();
     }
 
     @SuppressWarnings("unchecked") // The interceptor passes each message on unchanged.
-    static <T> Behavior<T> of(PartitionId id, ReplicaContext context, Behavior<T> behavior) {
-        return Behaviors.intercept(() -> new WatchedActor(id, context), (Behavior<Object>) behavior)
+    static <T> Behavior<T> of(PartitionId id, StuckReplicas stuck, Duration limit, Behavior<T> behavior) {
+        return Behaviors.intercept(() -> new WatchedActor(id, stuck, limit), (Behavior<Object>) behavior)
                 .narrow();
     }
 

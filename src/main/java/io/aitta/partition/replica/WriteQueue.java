@@ -1,7 +1,6 @@
 package io.aitta.partition.replica;
 
 import io.aitta.partition.replica.Replica.Write;
-import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;

@@ -10,7 +10,7 @@
  *
  * <ul>
  *   <li>{@code requests}: what can be asked of a partition.
- *   <li>{@code resources}: what the replicas of a node share.
+ *   <li>{@code resources}: the node's counters and its log of role changes.
  *   <li>{@code flow}: flow control.
  *   <li>{@code binlog}: reading applied entries.
  *   <li>{@code cold}: reads of rows that are not in memory.
@@ -25,6 +25,10 @@
  *   <li>{@code reads}: scans, counts and changes.
  *   <li>{@code retention}: checkpoints, and the removal of old entries.
  * </ul>
+ *
+ * <p>Each class gets the services that it uses in its constructor. {@code NodeResources} creates those that a node has
+ * once, and {@code ReplicaWiring}, {@code LogWiring} and {@code HostWiring} hand them out. Outside the package
+ * {@code node}, no other class may know these four.
  *
  * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
  * {@code Replica} keeps batching, rejecting and forwarding requests meanwhile, and tells the other replicas when the

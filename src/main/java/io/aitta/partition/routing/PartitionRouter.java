@@ -3,7 +3,6 @@ package io.aitta.partition.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Exceptions;
-import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -19,6 +18,7 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
 import io.aitta.partition.replica.Requester;
+import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.StallDetector.Stall;
 import io.aitta.partition.replica.reads.BulkReads;
 import io.aitta.partition.replica.reads.SnapshotId;
@@ -28,7 +28,10 @@ import io.aitta.partition.replica.requests.PartitionAccess.RunReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.replica.resources.ReplicaCounters;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.partition.transport.RoundTrips;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -93,6 +96,9 @@ public final class PartitionRouter implements PartitionAccess {
 
     private final NodeId self;
     private final LocalReplicas replicas;
+    private final NodeClock clock;
+    private final StallDetector stalls;
+    private final RoundTrips roundTrips;
     private final NodeRpcClient calls;
     private final Placements placements;
     private final ReplicaRefs refs;
@@ -119,24 +125,6 @@ public final class PartitionRouter implements PartitionAccess {
     @SuppressWarnings("NullAway.Init")
     private volatile Requester.Local responses;
 
-    public PartitionRouter(
-            NodeId self,
-            LocalReplicas replicas,
-            Placements placements,
-            ReplicaRefs refs,
-            BulkReads bulkReads,
-            NodeRpcClient calls) {
-        this(
-                self,
-                replicas,
-                placements,
-                refs,
-                bulkReads,
-                calls,
-                new WorkMemory(HeapShare.LARGE_READS.bytes()),
-                bug -> {});
-    }
-
     /**
      * @param readMemory the heap that the node's large reads share
      * @param onLaneBug is told each bug that a lane has survived by being replaced, so that a simulator can fail
@@ -144,6 +132,10 @@ public final class PartitionRouter implements PartitionAccess {
     public PartitionRouter(
             NodeId self,
             LocalReplicas replicas,
+            NodeClock clock,
+            StallDetector stalls,
+            RoundTrips roundTrips,
+            ReplicaCounters counters,
             Placements placements,
             ReplicaRefs refs,
             BulkReads bulkReads,
@@ -152,20 +144,16 @@ public final class PartitionRouter implements PartitionAccess {
             Consumer<RuntimeException> onLaneBug) {
         this.self = self;
         this.replicas = replicas;
+        this.clock = clock;
+        this.stalls = stalls;
+        this.roundTrips = roundTrips;
         this.calls = calls;
         this.placements = placements;
         this.refs = refs;
         this.bulkReads = bulkReads;
         this.spanningReads = new SpanningReads(this, readMemory);
         this.lanes = new Lanes(
-                self,
-                replicas.clock(),
-                placements,
-                this::sendWrite,
-                this::roundTripNanos,
-                replicas.resources().counters(),
-                this::sweepSoon,
-                onLaneBug);
+                self, clock, placements, this::sendWrite, this::roundTripNanos, counters, this::sweepSoon, onLaneBug);
         replicas.onLost(this::nodeLost);
     }
 
@@ -196,7 +184,6 @@ public final class PartitionRouter implements PartitionAccess {
      */
     public Requester setResponseHandler(ActorRef<Replica.Response> spawned) {
         responses = new Requester.Local(spawned);
-        replicas.reachPartitionsThrough(this);
         return responses;
     }
 
@@ -204,12 +191,12 @@ public final class PartitionRouter implements PartitionAccess {
 
     @Override
     public long nowMillis() {
-        return replicas.clock().millis();
+        return clock.millis();
     }
 
     @Override
     public long nowMicros() {
-        return replicas.clock().micros();
+        return clock.micros();
     }
 
     @Override
@@ -270,7 +257,6 @@ public final class PartitionRouter implements PartitionAccess {
      * primary is near, and then the voters are about as far from this node as from the primary.
      */
     private long roundTripNanos(PartitionId partition) {
-        var roundTrips = replicas.resources().roundTrips();
         long toPrimary = route(partition).map(roundTrips::nanosTo).orElse(0L);
         return Math.max(toPrimary, roundTrips.nanosToMajority(placements.votersOf(partition)));
     }
@@ -581,13 +567,12 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private long nowNanos() {
-        return replicas.clock().nanos();
+        return clock.nanos();
     }
 
     /** Whether the node can be reached, its disk does not hang, and its replica is not stuck. */
     private boolean isWorking(NodeId node, PartitionId partition) {
-        return (node.equals(self) ? !replicas.resources().isStalled() : calls.isReachable(node))
-                && !isStuck(node, partition);
+        return (node.equals(self) ? !stalls.isStalled() : calls.isReachable(node)) && !isStuck(node, partition);
     }
 
     private boolean isStuck(NodeId node, PartitionId partition) {
@@ -595,11 +580,11 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private @Nullable LocalReplica replicaUnlessStuck(PartitionId partition) {
-        return replicas.resources().stalls().stuck().contains(partition) ? null : replicas.get(partition);
+        return stalls.stuck().contains(partition) ? null : replicas.get(partition);
     }
 
     private Optional<Stall> stall() {
-        return replicas.resources().stalls().stall();
+        return stalls.stall();
     }
 
     // ---- responses ---------------------------------------------------------------------------------------------

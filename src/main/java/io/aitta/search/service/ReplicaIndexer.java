@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +63,7 @@ final class ReplicaIndexer implements IndexFollower {
     private final ExitsFile exits;
     private final SearchResources node;
     private final QueryRunner queries;
+    private final BooleanSupplier hasDiskSpace;
     private final SerialTask steps;
     private final BackPressure backPressure;
     private final Runnable onEntry;
@@ -84,12 +86,18 @@ final class ReplicaIndexer implements IndexFollower {
     private long suspicionNanos;
     private long reportNanos;
 
-    ReplicaIndexer(LocalReplica replica, Path directory, SearchResources node, QueryRunner queries) {
+    ReplicaIndexer(
+            LocalReplica replica,
+            Path directory,
+            SearchResources node,
+            QueryRunner queries,
+            BooleanSupplier hasDiskSpace) {
         this.replica = replica;
         files = new LuceneFiles(directory, node.indexingMemory());
         exits = new ExitsFile(directory);
         this.node = node;
         this.queries = queries;
+        this.hasDiskSpace = hasDiskSpace;
         steps = new SerialTask(node.indexerThreads(), this::step);
         backPressure = new BackPressure(replica::nowNanos);
         onEntry = () -> steps.runWithin(ENTRY_DELAY);
@@ -141,7 +149,7 @@ final class ReplicaIndexer implements IndexFollower {
             steps.runWithin(Duration.ofNanos(resumeNanos - replica.nowNanos()));
         } else {
             // The searches have arrived before the snapshot is taken, so it has every write that they must see.
-            try (var view = new SharedSnapshot(replica, openSnapshot())) {
+            try (var view = new SharedSnapshot(replica, openSnapshot(), hasDiskSpace)) {
                 stepUnlessSuspended(view);
             } catch (RuntimeException | VirtualMachineError | LinkageError | AssertionError failure) {
                 // The JVM reports a failed read of a mapped file as an InternalError.

@@ -3,6 +3,7 @@ package io.aitta.search.service;
 import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -15,6 +16,7 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.search.lucene.LuceneFiles;
 import io.aitta.storage.rocksdb.Store;
 import java.io.UncheckedIOException;
@@ -27,6 +29,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +50,8 @@ public final class SearchService implements BulkReader, AutoCloseable {
 
     private final Path directory;
     private final LocalReplicas replicas;
+    private final NodeClock clock;
+    private final BooleanSupplier hasDiskSpace;
     private final Store store;
     private final LongConsumer borrowHeap;
     private final SearchResources resources;
@@ -68,12 +73,20 @@ public final class SearchService implements BulkReader, AutoCloseable {
     private boolean isClosed;
 
     /** @param borrowHeap is told how much of the row cache's heap the indexes need: their share, or 0 without indexes */
-    public SearchService(Path directory, LocalReplicas replicas, Store store, LongConsumer borrowHeap) {
+    public SearchService(
+            Path directory,
+            LocalReplicas replicas,
+            NodeClock clock,
+            BooleanSupplier hasDiskSpace,
+            HeapBudget heap,
+            Store store,
+            LongConsumer borrowHeap) {
         this.directory = directory;
         this.replicas = replicas;
+        this.clock = clock;
+        this.hasDiskSpace = hasDiskSpace;
         this.store = store;
         this.borrowHeap = borrowHeap;
-        var heap = replicas.resources().heap();
         resources = SearchResources.of(heap.limitBytes(HeapShare.SEARCH), store.workMemory());
         heap.measure(HeapShare.SEARCH, resources.heapBytes(), resources::usedBytes);
         for (String name : Optional.ofNullable(directory.toFile().list()).orElse(new String[0])) {
@@ -124,7 +137,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
 
     private synchronized QueryRunner queries() {
         if (queries == null) {
-            queries = new QueryRunner(resources, replicas.clock()::nanos);
+            queries = new QueryRunner(resources, clock::nanos);
         }
         return queries;
     }
@@ -153,7 +166,7 @@ public final class SearchService implements BulkReader, AutoCloseable {
             }
             running = indexers.get(replica.id());
             if (running == null || running.isClosed()) {
-                running = new ReplicaIndexer(replica, directoryOf(replica.id()), resources, queries());
+                running = new ReplicaIndexer(replica, directoryOf(replica.id()), resources, queries(), hasDiskSpace);
                 onDisk.add(replica.id());
                 indexers.put(replica.id(), running);
                 running.start();

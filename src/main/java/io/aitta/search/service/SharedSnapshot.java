@@ -6,11 +6,11 @@ import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.Entry;
 import io.aitta.search.indexer.ReplicaView;
-import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 
 /** The snapshot of one step of an indexer. The step and each of its searches and cursors close it once. Thread-safe. */
 final class SharedSnapshot implements ReplicaView, AutoCloseable {
@@ -19,12 +19,14 @@ final class SharedSnapshot implements ReplicaView, AutoCloseable {
 
     private final LocalReplica replica;
     private final ReplicaStore.Snapshot snapshot;
+    private final BooleanSupplier hasDiskSpace;
     private final long nowMillis;
     private final AtomicInteger users = new AtomicInteger(1);
 
-    SharedSnapshot(LocalReplica replica, ReplicaStore.Snapshot snapshot) {
+    SharedSnapshot(LocalReplica replica, ReplicaStore.Snapshot snapshot, BooleanSupplier hasDiskSpace) {
         this.replica = replica;
         this.snapshot = snapshot;
+        this.hasDiskSpace = hasDiskSpace;
         nowMillis = replica.nowMillis();
     }
 
@@ -66,7 +68,7 @@ final class SharedSnapshot implements ReplicaView, AutoCloseable {
 
     @Override
     public boolean hasDiskSpace() {
-        return replica.resources().disks().of(replica.node()) == DiskSpace.ENOUGH;
+        return hasDiskSpace.getAsBoolean();
     }
 
     @Override

@@ -16,6 +16,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.UnaskedPartitions;
 import io.aitta.partition.replica.reads.BulkReads;
@@ -98,8 +99,9 @@ class ScanAcrossSplitsTest {
         final String name = "t" + store.partitions().size();
         final FakeTopology topology = new FakeTopology();
         final Routing routing = new Routing(topology);
-        final LocalReplicas replicas = new LocalReplicas();
-        final BulkReads reads = new BulkReads(replicas, new ScanSettings(DEADLINE, 100), KIT.system());
+        final NodeResources resources = FakeReplicas.node();
+        final LocalReplicas replicas = resources.replicas();
+        final BulkReads reads = FakeReplicas.bulkReads(resources, new ScanSettings(DEADLINE, 100), KIT.system());
         final ArrayDeque<Runnable> unappliedSplits = new ArrayDeque<>();
         final Random random;
         final boolean losesSnapshots;
@@ -186,7 +188,8 @@ class ScanAcrossSplitsTest {
 
         private void start(PartitionId partition) {
             FakeReplicas.publish(
-                    FakeReplicas.add(replicas, N1, partition, null, store.replica(partition)), Statuses.primary(N1, 0));
+                    FakeReplicas.add(resources, N1, partition, null, store.replica(partition)),
+                    Statuses.primary(N1, 0));
         }
 
         private PartitionId id(int partition) {

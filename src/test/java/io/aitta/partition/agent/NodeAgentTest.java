@@ -222,7 +222,7 @@ class NodeAgentTest {
         assertThat(status.getRequestsInFlight()).isEqualTo(5);
         // Other tests of this class transfer primaries.
         assertThat(described.getLoad().getPrimaryTransferMillisList())
-                .hasSameSizeAs(n2.replicas.resources().counters().primaryTransfers());
+                .hasSameSizeAs(n2.resources.counters().primaryTransfers());
         var replica = described.getReplicasOrThrow(R.encoded());
         assertThat(replica.getRole()).isEqualTo(Role.ROLE_PRIMARY);
         assertThat(replica.getPrimary()).isEqualTo("n2");

@@ -30,12 +30,16 @@ class BrokenInvariantTest extends LiveGroup implements PublicationHandler {
 
     private final AtomicReference<RuntimeException> nextFailure = new AtomicReference<>();
 
+    @Override
+    public PublicationHandler publications(PublicationHandler real) {
+        return this;
+    }
+
     @Test
     void onlyABrokenInvariantRestartsTheReplicaAndOnlyThatReplica() {
         assignments.found(OTHER, N1);
         start(N1);
         var node = nodes.get(0);
-        node.replicas.handlePublicationsWith(this);
         node.await("both partitions have a primary", () -> node.isPrimary(OTHER));
         node.write(P, APPEND_AND_PUBLISH);
         var term = termOf(node, P);

@@ -94,7 +94,7 @@ class DistantVotersTest {
 
     private ReplicaCounters countersOf(String node) {
         var process = world.node(new NodeId(node)).process().orElseThrow();
-        return process.replicas.resources().counters();
+        return process.resources.counters();
     }
 
     private void startWithSlowDisks(long fsyncMillis, String... nodes) {

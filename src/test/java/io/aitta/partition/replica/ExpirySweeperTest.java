@@ -16,6 +16,7 @@ import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
@@ -53,6 +54,7 @@ class ExpirySweeperTest {
     Path directory;
 
     private final LocalReplicas replicas = new LocalReplicas();
+    private ColdReads coldReads = FakeReplicas.fastDisk();
     private final TestProbe<Replica.Command> front = KIT.createTestProbe();
     private final AtomicLong clock = new AtomicLong(1000);
     private final Partitions partitions = new Partitions();
@@ -101,12 +103,12 @@ class ExpirySweeperTest {
     /** No replica reports a change here, so only the results of the searches tell the sweeper when to check again. */
     @Test
     void anIdleNodeRemovesKeysAlthoughEverySearchMissesTheCaches() {
-        replicas.resources().setColdReads(new ColdReads(new DiskLatency(), 1) {
+        coldReads = new ColdReads(new DiskLatency(), 1) {
             @Override
             public <T> T withoutWaiting(Supplier<T> work) {
                 throw new RowReader.NotCached();
             }
-        });
+        };
         var replica = replica(0, Status.Role.PRIMARY);
         write(replica, 35, 500);
         write(replica, "later", 5000);
@@ -190,12 +192,12 @@ class ExpirySweeperTest {
     }
 
     private void sweep() {
-        sweeper = KIT.spawn(ExpirySweeper.create(replicas, partitions, SETTINGS));
+        sweeper = KIT.spawn(ExpirySweeper.create(replicas, new NodeClock(), coldReads, partitions, SETTINGS));
     }
 
     private LocalReplica replica(int partition, Status.Role role) {
         var id = new PartitionId("t", 1, partition);
-        var replica = new LocalReplica(new NodeId("n1"), id, front.getRef(), store.replica(id), new LocalReplicas());
+        var replica = FakeReplicas.create(new NodeId("n1"), id, front.getRef(), store.replica(id), FakeReplicas.node());
         boolean isPrimary = role == Status.Role.PRIMARY;
         FakeReplicas.publish(
                 replica,

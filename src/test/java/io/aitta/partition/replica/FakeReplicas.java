@@ -1,23 +1,87 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.HeapBudget;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.space.WorkMemory;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.StallDetector;
+import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.partition.replica.reads.ScanSettings;
+import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.replica.snapshot.SnapshotTarget;
+import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.raft.Status;
+import io.aitta.storage.rocksdb.Corruption;
+import io.aitta.storage.rocksdb.DiskLatency;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiConsumer;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestInbox;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorSystem;
 
 /** Replicas of a node without a log. The test says when they change. For the tests of packages that use replicas. */
 public final class FakeReplicas {
     private FakeReplicas() {}
 
     /** Returns a node without replicas, whose time the test controls. */
-    public static LocalReplicas node(NodeClock clock) {
-        return new LocalReplicas(clock);
+    public static NodeResources node(NodeClock clock) {
+        return NodeResources.create(clock, new HeapBudget(), fastDisk(), new Corruption());
+    }
+
+    public static NodeResources node() {
+        return node(new NodeClock());
+    }
+
+    /** Never considers the disk slow. */
+    static ColdReads fastDisk() {
+        return new ColdReads(new DiskLatency(), 1);
+    }
+
+    public static BulkReads bulkReads(NodeResources node, ScanSettings settings, ActorSystem<?> system) {
+        return new BulkReads(
+                node.replicas(), node.coldReads(), node.clock(), node.stalls(), settings, system, BulkReader.NONE);
+    }
+
+    public static PartitionRouter router(
+            NodeId self,
+            NodeResources node,
+            Placements placements,
+            ReplicaRefs refs,
+            BulkReads bulkReads,
+            NodeRpcClient calls) {
+        return new PartitionRouter(
+                self,
+                node.replicas(),
+                node.clock(),
+                node.stalls(),
+                node.roundTrips(),
+                node.counters(),
+                placements,
+                refs,
+                bulkReads,
+                calls,
+                new WorkMemory(HeapShare.LARGE_READS.bytes()),
+                bug -> {});
+    }
+
+    static RaftTransport transport(NodeId self, NodeResources node, BiConsumer<NodeId, MessageBatch> network) {
+        return new RaftTransport(
+                self,
+                node.replicas(),
+                node.participation(),
+                node.clock(),
+                node.stalls(),
+                node.roundTrips(),
+                node.disks(),
+                Set::of,
+                network);
     }
 
     /** Returns a replica whose binlog is not open, and that its node does not know until {@link #register}. */
@@ -26,8 +90,9 @@ public final class FakeReplicas {
             PartitionId partition,
             ActorRef<Replica.Command> front,
             ReplicaStore store,
-            LocalReplicas node) {
-        return new LocalReplica(self, partition, front, store, node);
+            NodeResources node) {
+        var current = new Generation(false, () -> false, epoch -> false);
+        return ReplicaWiring.local(node, self, partition, front, store, current, () -> ClusterFacts.UNKNOWN);
     }
 
     public static void register(LocalReplicas node, LocalReplica replica) {
@@ -36,15 +101,15 @@ public final class FakeReplicas {
 
     /** @param front receives the requests; null if none are sent */
     public static LocalReplica add(
-            LocalReplicas node,
+            NodeResources node,
             NodeId self,
             PartitionId partition,
             ActorRef<Replica.Command> front,
             ReplicaStore store) {
-        var replica = new LocalReplica(self, partition, front, store, node);
+        var replica = create(self, partition, front, store, node);
         replica.logStarted(TestInbox.<ReplicaLog.Command>create().getRef());
         replica.changes().open(store instanceof FakeReplicaStore binlog ? binlog : new FakeReplicaStore());
-        node.add(replica);
+        node.replicas().add(replica);
         return replica;
     }
 
@@ -66,9 +131,8 @@ public final class FakeReplicas {
     }
 
     /** Lets the node's journal hang, or respond again. */
-    public static void stall(LocalReplicas node, boolean hangs) {
-        node.resources()
-                .stalls()
+    public static void stall(NodeResources node, boolean hangs) {
+        node.stalls()
                 .publish(Optional.of(new StallDetector.Stall("the test lets the journal hang", false))
                         .filter(stall -> hangs));
     }

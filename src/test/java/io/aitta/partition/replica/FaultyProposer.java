@@ -14,8 +14,8 @@ final class FaultyProposer extends PartitionProposer {
     private final ShellBug planted;
     private boolean isSplitPending;
 
-    FaultyProposer(ProposerContext context, ShellBug planted) {
-        super(context);
+    FaultyProposer(ProposerContext context, ReplicaWiring node, ShellBug planted) {
+        super(context, node.splits(), node.resources().disks());
         this.local = context.local;
         this.planted = planted;
     }

@@ -12,7 +12,7 @@ class FencedReplicaTest extends LiveGroup {
     @Test
     void theOnlyVoterIsElectedOnlyWhenTheFenceIsLifted() throws InterruptedException {
         var node = node("n1", dir);
-        node.replicas.fence();
+        node.resources.participation().fence();
         assignments.found(P, new NodeId("n1"));
         node.review();
         node.await("the replica runs", () -> node.status(P).isPresent());
@@ -21,7 +21,7 @@ class FencedReplicaTest extends LiveGroup {
         Thread.sleep(500);
         assertThat(node.isPrimary(P)).isFalse();
 
-        node.replicas.liftFence(node.id);
+        node.resources.participation().liftFence(node.id);
         node.await("it is primary", () -> node.isPrimary(P));
         node.write(P, "k", new byte[1]);
     }

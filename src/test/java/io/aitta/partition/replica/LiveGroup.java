@@ -10,7 +10,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The base of tests with the replicas of one partition on {@link LiveNode}s. */
-public abstract class LiveGroup {
+public abstract class LiveGroup implements LiveNode.Setup {
     public static final PartitionId P = new PartitionId("p", 3, 0);
 
     @TempDir
@@ -20,7 +20,7 @@ public abstract class LiveGroup {
     protected final List<LiveNode> nodes = new ArrayList<>();
 
     protected LiveNode node(String name, Path data) {
-        var node = new LiveNode(name, data, assignments, nodes.isEmpty() ? null : nodes.get(0));
+        var node = new LiveNode(name, data, assignments, nodes.isEmpty() ? null : nodes.get(0), this);
         nodes.add(node);
         return node;
     }

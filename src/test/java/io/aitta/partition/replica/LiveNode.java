@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -21,7 +22,9 @@ import io.aitta.node.DataPlaneServices;
 import io.aitta.node.Environment;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.StallDetector;
+import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaEntities;
 import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
@@ -31,15 +34,14 @@ import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.retention.BinlogRetention;
-import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.FakeTransport;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.LoadReport;
-import io.aitta.proto.record.v1.MembershipReport;
-import io.aitta.proto.record.v1.SecurityReport;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
@@ -90,8 +92,8 @@ public final class LiveNode implements AutoCloseable {
     /** The error of this node's wall clock. */
     volatile long clockErrorMillis;
 
-    public final LocalReplicas replicas =
-            new LocalReplicas(new NodeClock(() -> System.currentTimeMillis() + clockErrorMillis, System::nanoTime));
+    public final NodeResources resources;
+    public final LocalReplicas replicas;
     public final HealthMonitor health;
     private final LiveHealth peers;
     public final ActorTestKit kit;
@@ -106,22 +108,41 @@ public final class LiveNode implements AutoCloseable {
     /** Who gets the responses to the requests of {@link #replicaOn}, by correlation. */
     private final Map<Long, Requester> requesters = new ConcurrentHashMap<>();
 
-    public final ReplicaContext replicaContext;
+    public final ReplicaWiring wiring;
 
     /** @param seed a node of the cluster to join; null to start a new cluster */
     public LiveNode(String name, Path dir, Assignments placements, LiveNode seed) {
-        this(name, dir, placements, seed, new SnapshotLimits(4, 0));
-    }
-
-    LiveNode(String name, Path dir, Assignments placements, LiveNode seed, SnapshotLimits snapshotLimits) {
-        this(name, dir, placements, seed, snapshotLimits, new Sizes(8 << 20, 4 << 20, Duration.ofSeconds(5)));
+        this(name, dir, placements, seed, new Setup() {});
     }
 
     /** @param cacheBytes the size of the block cache, and of the row cache */
     public record Sizes(long cacheBytes, long writeBufferBytes, Duration executionTime) {}
 
-    public LiveNode(
-            String name, Path dir, Assignments placements, LiveNode seed, SnapshotLimits snapshotLimits, Sizes sizes) {
+    /** What a test may change about its nodes. */
+    public interface Setup {
+        default Sizes sizes() {
+            return new Sizes(8 << 20, 4 << 20, Duration.ofSeconds(5));
+        }
+
+        default SnapshotSettings snapshots() {
+            return new SnapshotSettings(4, 0);
+        }
+
+        default boolean hasSpaceForSnapshot(long bytes) {
+            return true;
+        }
+
+        default ColdReads coldReads(Store store) {
+            return FakeReplicas.fastDisk();
+        }
+
+        default PublicationHandler publications(PublicationHandler real) {
+            return real;
+        }
+    }
+
+    LiveNode(String name, Path dir, Assignments placements, LiveNode seed, Setup setup) {
+        var sizes = setup.sizes();
         id = new NodeId(name);
         peers = new LiveHealth(id);
         var config = ConfigFactory.parseMap(
@@ -137,30 +158,43 @@ public final class LiveNode implements AutoCloseable {
                 Tracing.off(),
                 name);
         store = RocksStore.open(dir.resolve("store"), sizes.cacheBytes(), sizes.writeBufferBytes());
+        var clock = new NodeClock(() -> System.currentTimeMillis() + clockErrorMillis, System::nanoTime);
+        resources = NodeResources.create(clock, new HeapBudget(), setup.coldReads(store), new Corruption());
+        replicas = resources.replicas();
         // A classic system, as in a real node, so that the data plane can start top-level actors.
         var system = ActorSystem.create("live", journal.overrides().withFallback(config));
         kit = ActorTestKit.create(Adapter.toTyped(system));
 
-        health = peers.monitor(kit, replicas.resources().stalls()::fault);
-        var environment = environment();
+        health = peers.monitor(kit, resources.stalls()::fault);
+        var environment = environment(setup);
         data = environment.network().data();
         observeResponses();
-        var observers = new ReplicaContext.Observers((partition, term) -> {}, ReplicaMetrics.none());
+        var observers = new ReplicaWiring.Observers((partition, term) -> {}, ReplicaMetrics.none());
         plane = DataPlane.start(
                 environment,
-                options(snapshotLimits, sizes),
-                new DataPlaneServices(placements, BulkReader.NONE, observers, bug -> {}));
+                options(setup.snapshots(), sizes),
+                new DataPlaneServices(
+                        placements,
+                        () -> ClusterFacts.UNKNOWN,
+                        BulkReader.NONE,
+                        observers,
+                        logs -> HostWiring.entities(
+                                new LogWiring(logs.node(), logs.router(), setup.publications(logs.publications()))),
+                        bug -> {}));
         router = plane.router();
-        replicaContext = plane.context();
+        wiring = plane.wiring();
         Adapter.spawn(
                 system,
                 NodeAgent.create(new NodeAgent.Parts(
                         id,
                         replicas,
+                        resources.participation(),
+                        resources.counters(),
+                        resources.heap(),
                         store,
-                        replicaContext.binlogs(),
+                        journal.binlogs(),
                         placements::topology,
-                        snapshotLimits,
+                        wiring.tuning().snapshots(),
                         () -> List.of(new DiskMonitor.Disk(dir.toString(), 400, 1_000, 100, false)),
                         () -> 300,
                         metrics,
@@ -168,32 +202,33 @@ public final class LiveNode implements AutoCloseable {
                                 .setStatus(NodeStatus.newBuilder().setRequestsInFlight(5))
                                 .build(),
                         List::of,
-                        SecurityReport::getDefaultInstance,
-                        MembershipReport::getDefaultInstance)),
+                        NodeReport::getDefaultInstance)),
                 NodeAgent.NAME,
-                Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER));
+                Props.empty().withDispatcherFromConfig(Replica.DISPATCHER));
         agents = plane.agents();
         var cluster = Cluster.get(kit.system());
         address = cluster.selfMember().address();
         cluster.manager().tell(new Join(seed == null ? address : seed.address));
     }
 
-    private Environment environment() {
+    private Environment environment(Setup setup) {
         var system = kit.system();
-        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.DISPATCHER));
-        var retention = new BinlogRetention(replicas, () -> UNLIMITED_BYTES, NEVER);
+        var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
+        var retention = new BinlogRetention(
+                replicas, resources.clock(), () -> ClusterFacts.UNKNOWN, () -> UNLIMITED_BYTES, NEVER);
         return new Environment(
                 system,
-                replicas,
+                resources,
                 bound -> ThreadLocalRandom.current().nextLong(bound),
                 peers.connections.network(LiveHealth.UNREGISTERED, health, replicaThreads),
                 health,
-                new ReplicaEntities(system, id),
-                new UnlimitedDisk(system, store, journal.binlogs(), journal::busyNanos, retention));
+                new ReplicaEntities(system, id, health),
+                new UnlimitedDisk(
+                        system, store, journal.binlogs(), journal::busyNanos, retention, setup::hasSpaceForSnapshot));
     }
 
     /** Tests make checkpoints and remove expired keys themselves. */
-    private static DataPlaneOptions options(SnapshotLimits snapshotLimits, Sizes sizes) {
+    private static DataPlaneOptions options(SnapshotSettings snapshots, Sizes sizes) {
         return new DataPlaneOptions(
                 new RaftConfig(
                         500 * MILLI,
@@ -206,8 +241,8 @@ public final class LiveNode implements AutoCloseable {
                         SizeLimits.APPEND,
                         16,
                         256),
-                new ReplicaContext.ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()),
-                snapshotLimits,
+                new ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()),
+                snapshots,
                 new ScanSettings(Duration.ofSeconds(30), 8),
                 new SweeperSettings(NEVER, 1),
                 NEVER,
@@ -217,7 +252,7 @@ public final class LiveNode implements AutoCloseable {
 
     private void observeResponses() {
         var copies = new FakeTransport(id, data.process());
-        new RequestTransport(copies, replicas, null)
+        new RequestTransport(copies, replicas, resources.clock(), null)
                 .start(
                         response -> requesters
                                 .getOrDefault(response.correlation(), ofRouter -> {})
@@ -241,7 +276,7 @@ public final class LiveNode implements AutoCloseable {
         return command -> {
             var request = (Replica.Request) command;
             requesters.put(request.correlation(), request.replyTo());
-            replicaContext.peers().refs().of(partition, node).tell(request);
+            wiring.peers().refs().of(partition, node).tell(request);
         };
     }
 

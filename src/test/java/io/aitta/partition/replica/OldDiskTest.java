@@ -93,7 +93,7 @@ class OldDiskTest {
         assertThat(n2.read(PARTITION, "k", ReadLevel.EVENTUAL)).containsExactly(2);
         assertThat(n2.status(PARTITION).orElseThrow().role()).isEqualTo(Status.Role.SECONDARY);
         var events = n2
-                .replicaContext
+                .journal
                 .binlogs()
                 .read(ReplicaLog.persistenceId(Statuses.N2, PARTITION), 1, Long.MAX_VALUE, Long.MAX_VALUE)
                 .toCompletableFuture()

@@ -19,13 +19,12 @@ import io.aitta.raft.PeerMessage;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class RaftTransportTest {
     private final List<MessageBatch> sent = new ArrayList<>();
-    private final LocalReplicas replicas = new LocalReplicas();
-    private final RaftTransport transport = new RaftTransport(N1, replicas, Set::of, (to, one) -> sent.add(one));
+    private final NodeResources resources = FakeReplicas.node();
+    private final RaftTransport transport = FakeReplicas.transport(N1, resources, (to, one) -> sent.add(one));
 
     @Test
     void eachNodeGetsOneMessageForAllPartitionsAtTheEndOfARound() {
@@ -56,27 +55,27 @@ class RaftTransportTest {
 
     @Test
     void replicasAreSilentWhileTheirDiskHangs() {
-        FakeReplicas.stall(replicas, true);
+        FakeReplicas.stall(resources, true);
         post(0, N2, 10);
-        FakeReplicas.stall(replicas, false);
+        FakeReplicas.stall(resources, false);
         post(1, N2, 10);
         assertThat(sent).extracting(RaftTransportTest::partitions).containsExactly(List.of(1));
     }
 
     @Test
     void suspendedReplicasAreSilent() {
-        replicas.suspend();
+        resources.participation().suspend();
         post(0, N2, 10);
-        replicas.resume();
+        resources.participation().resume();
         post(1, N2, 10);
         assertThat(sent).extracting(RaftTransportTest::partitions).containsExactly(List.of(1));
     }
 
     @Test
     void fencedReplicasAreSilent() {
-        replicas.fence();
+        resources.participation().fence();
         post(0, N2, 10);
-        replicas.liftFence(N2);
+        resources.participation().liftFence(N2);
         post(1, N2, 10);
         assertThat(sent).extracting(RaftTransportTest::partitions).containsExactly(List.of(1));
     }

@@ -23,7 +23,7 @@ class ReadGateTest {
     /** By the monotonic clock, the lease is valid. But that clock stood still while others may have elected a primary. */
     @Test
     void noStrongReadIsServedUnderALeaseFromBeforeASuspension() {
-        var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, new FakeStore(), FakeReplicas.node(clock));
         replica.progress().publish(leasedSince(now * 1_000_000));
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.STRONG)).isPresent();
         now += 2_000;
@@ -37,7 +37,7 @@ class ReadGateTest {
     @Test
     void aStrongReadMayOutlastTheLeaseIfItsSnapshotDoesNot() {
         var store = new FakeStore();
-        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, store, FakeReplicas.node(clock));
         FakeReplicas.publish(replica, Statuses.primary(N1, 1, (now + 1_000) * 1_000_000));
         store.afterSnapshot = () -> now += 3_000;
         assertThat(replica.reads().readFirst(FakeStore.gets(""), ReadLevel.STRONG))
@@ -52,7 +52,7 @@ class ReadGateTest {
     @Test
     void aStrongReadIsDiscardedIfItsLeaseEndsBetweenTheFirstCheckAndTheSnapshot() {
         var store = new FakeStore();
-        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, store, FakeReplicas.node(clock));
         var progress = replica.progress();
         var leased = leasedSince(Long.MAX_VALUE);
         List<Runnable> ends = List.of(
@@ -78,7 +78,7 @@ class ReadGateTest {
     void slowCommandsHoldOnlyFewThreadsOfThePorts() {
         var store = new FakeStore();
         store.reach(1);
-        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, store, FakeReplicas.node(clock));
         var level = new ReadLevel.Session(0);
         var running = new AtomicInteger();
         // Each command starts another one while it is running.
@@ -96,7 +96,7 @@ class ReadGateTest {
 
     @Test
     void noStrongReadIsServedWhileASplitIsUncommitted() {
-        var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, new FakeStore(), FakeReplicas.node(clock));
         replica.progress().publish(leasedSince(Long.MAX_VALUE).splitting());
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.STRONG)).isEmpty();
     }
@@ -106,7 +106,7 @@ class ReadGateTest {
         var slow = new NodeClock(() -> now, () -> (now += 100) * 1_000_000);
         var store = new FakeStore();
         store.reach(1);
-        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(slow));
+        var replica = FakeReplicas.create(N1, PARTITION, null, store, FakeReplicas.node(slow));
         var level = new ReadLevel.Session(0);
         // A command on a collection has no key in its operation.
         assertThat(replica.reads()
@@ -124,7 +124,7 @@ class ReadGateTest {
     /** It may be a child that has missed its split, and would report all keys as missing. */
     @Test
     void aMemberWithoutDataServesNoEventualRead() {
-        var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, new FakeStore(), FakeReplicas.node(clock));
         FakeReplicas.publish(replica, Statuses.secondaryOf(Statuses.N2, 1));
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.EVENTUAL))
                 .isEmpty();
@@ -132,12 +132,12 @@ class ReadGateTest {
 
     @Test
     void aCorruptNodeLeavesReadsToItsPeersUnlessNoneTakesOver() {
-        var node = new LocalReplicas(clock);
+        var node = FakeReplicas.node(clock);
         var store = new FakeStore();
         store.reach(1);
-        var replica = new LocalReplica(N1, PARTITION, null, store, node);
+        var replica = FakeReplicas.create(N1, PARTITION, null, store, node);
         FakeReplicas.publish(replica, Statuses.primary(N1, 1, Long.MAX_VALUE));
-        node.resources().corruption().report("the store", "as the test wants it");
+        node.corruption().report("the store", "as the test wants it");
         assertThat(replica.reads().read(FakeStore.gets("a"), ReadLevel.STRONG))
                 .as("while the primary is transferred")
                 .isEmpty();
@@ -157,11 +157,11 @@ class ReadGateTest {
         var store = new FakeStore();
         store.reach(1);
         store.afterSnapshot = () -> Invariant.check(false, "a rank is negative");
-        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(clock));
+        var replica = FakeReplicas.create(N1, PARTITION, null, store, FakeReplicas.node(clock));
 
         assertThatThrownBy(() -> replica.reads().read(FakeStore.gets("a"), new ReadLevel.Session(0)))
                 .isInstanceOf(StoreException.class)
                 .hasCauseInstanceOf(Invariant.Broken.class);
-        assertThat(replica.brokenInvariant()).hasValue("invariant broken: a rank is negative");
+        assertThat(replica.progress().brokenInvariant()).hasValue("invariant broken: a rank is negative");
     }
 }

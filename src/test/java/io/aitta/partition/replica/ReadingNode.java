@@ -4,8 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.metrics.ReplicaMetrics;
-import io.aitta.partition.replica.host.AbsentReplica;
-import io.aitta.partition.replica.reads.BulkReads;
+import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.routing.PartitionRouter;
@@ -26,7 +25,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  * the test changes the store, and publishes the replica's status.
  */
 public final class ReadingNode {
-    public final LocalReplicas replicas = new LocalReplicas();
+    public final NodeResources resources = FakeReplicas.node();
+    public final LocalReplicas replicas = resources.replicas();
     public final PartitionRouter router;
     public final Requester responses;
     /** Runs when the replica asks its log to renew the lease. */
@@ -34,7 +34,7 @@ public final class ReadingNode {
 
     private final ActorTestKit kit;
     private final PartitionId partition;
-    private final ReplicaContext context;
+    private final ReplicaWiring wiring;
     private volatile ReplicaStore rows;
     private volatile ActorRef<Replica.Command> entity;
 
@@ -48,23 +48,24 @@ public final class ReadingNode {
         this.kit = kit;
         this.partition = partition;
         ReplicaRefs refs = (asked, node) -> node.equals(id) ? entity::tell : others.of(asked, node);
-        var bulkReads = new BulkReads(replicas, new ScanSettings(Duration.ofSeconds(30), 2), kit.system());
-        router = new PartitionRouter(
-                id, replicas, placements, refs, bulkReads, new NodeRpcClient(id, health, kit.system()));
+        var bulkReads = FakeReplicas.bulkReads(resources, new ScanSettings(Duration.ofSeconds(30), 2), kit.system());
+        router = FakeReplicas.router(
+                id, resources, placements, refs, bulkReads, new NodeRpcClient(id, health, kit.system()));
         responses = router.setResponseHandler(kit.spawn(router.behavior()));
         // A replica's actor asks the store only for its rows.
         var store = (Store) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {Store.class}, (proxy, method, arguments) -> rows);
-        var limits = new ReplicaContext.ReplicaLimits(1, 100, 1, 1, Duration.ofSeconds(5));
-        context = new ReplicaContext(
+        var limits = new ReplicaLimits(1, 100, 1, 1, Duration.ofSeconds(5));
+        wiring = new ReplicaWiring(
                 id,
-                replicas,
+                resources,
                 placements,
-                new ReplicaContext.Tuning(null, bound -> 0, limits, null),
-                new ReplicaContext.Storage(store, null, bulkReads),
-                new ReplicaContext.Peers(health, refs, null, null),
-                new ReplicaContext.Observers((same, term) -> {}, ReplicaMetrics.none()));
-        entity = kit.spawn(AbsentReplica.create(partition, context, ref -> {}));
+                () -> ClusterFacts.UNKNOWN,
+                new ReplicaWiring.Tuning(null, bound -> 0, limits, null),
+                new ReplicaWiring.Storage(store, null, bulkReads),
+                new ReplicaWiring.Peers(health, refs, null, null),
+                new ReplicaWiring.Observers((same, term) -> {}, ReplicaMetrics.none()));
+        entity = kit.spawn(new HostWiring(wiring).absent(partition, ref -> {}, null));
     }
 
     /** Receives the partition's requests on this node. */
@@ -80,7 +81,7 @@ public final class ReadingNode {
             }
             return Behaviors.same();
         });
-        entity = kit.spawn(Replica.create(partition, context, ref -> {}, (id, same, local, writes) -> log));
+        entity = kit.spawn(wiring.replica(partition, ref -> {}, (local, writes) -> log));
         var replica = kit.createTestProbe()
                 .awaitAssert(
                         Duration.ofSeconds(20), Duration.ofMillis(1), () -> Optional.ofNullable(replicas.get(partition))
@@ -91,7 +92,7 @@ public final class ReadingNode {
 
     public void drop() {
         var stopping = entity;
-        entity = kit.spawn(AbsentReplica.create(partition, context, ref -> {}));
+        entity = kit.spawn(new HostWiring(wiring).absent(partition, ref -> {}, null));
         kit.stop(stopping, Duration.ofSeconds(20));
     }
 }

@@ -301,9 +301,6 @@ class ReplicaHostTest {
     private static boolean hasAnythingOf(LiveNode node, PartitionId partition) {
         return node.replicas.get(partition) != null
                 || node.store.partitions().contains(partition)
-                || node.replicaContext
-                        .binlogs()
-                        .persistenceIds()
-                        .contains(ReplicaLog.persistenceId(node.id, partition));
+                || node.journal.binlogs().persistenceIds().contains(ReplicaLog.persistenceId(node.id, partition));
     }
 }

@@ -83,8 +83,7 @@ class ReplicaLimitsTest extends LiveGroup {
         primary.write(P, "k", new byte[100_000]);
         primary.await("both have applied it", () -> applied.size() >= 2);
         for (var node : nodes) {
-            assertThat(node.replicas.resources().heap().usedBytes(HeapShare.LOG_CACHE))
-                    .isGreaterThan(100_000);
+            assertThat(node.resources.heap().usedBytes(HeapShare.LOG_CACHE)).isGreaterThan(100_000);
             node.replicas.get(P).cachedEntries.clear();
         }
 

@@ -75,6 +75,6 @@ class ReplicaRestartTest extends LiveGroup {
         n1.write(P, "after", VALUE);
         n1.write(OTHER, "after", VALUE);
         assertThat(n1.replicas.get(OTHER).log()).isSameAs(otherLog);
-        assertThat(n1.replicas.resources().corruption().isFound()).isFalse();
+        assertThat(n1.resources.corruption().isFound()).isFalse();
     }
 }

@@ -21,7 +21,6 @@ import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.partition.replica.remote.RequestTransport;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
-import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.partition.transport.FakeTransport;
 import io.aitta.partition.transport.MessageBatch.Envelope;
 import io.aitta.partition.transport.NodeClock;
@@ -63,8 +62,9 @@ class ReplicaTest {
                     .withFallback(ConfigFactory.defaultReference()));
 
     private volatile LongSupplier nanos = System::nanoTime;
-    private final LocalReplicas replicas =
-            new LocalReplicas(new NodeClock(System::currentTimeMillis, () -> nanos.getAsLong()));
+    private final NodeResources resources =
+            FakeReplicas.node(new NodeClock(System::currentTimeMillis, () -> nanos.getAsLong()));
+    private final LocalReplicas replicas = resources.replicas();
     private final FakeStore store = new FakeStore();
     private final FakePlacements placements = new FakePlacements();
     private volatile Set<NodeId> reachable = Set.of();
@@ -105,17 +105,15 @@ class ReplicaTest {
     }
 
     private void begin() {
-        var replicaContext = new ReplicaContext(
+        var wiring = new ReplicaWiring(
                 N1,
-                replicas,
+                resources,
                 placements,
-                new ReplicaContext.Tuning(
-                        null,
-                        bound -> 0,
-                        new ReplicaContext.ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)),
-                        new SnapshotLimits(1, 0)),
-                new ReplicaContext.Storage(new OneReplica(store), null, null),
-                new ReplicaContext.Peers(
+                () -> ClusterFacts.UNKNOWN,
+                new ReplicaWiring.Tuning(
+                        null, bound -> 0, new ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)), null),
+                new ReplicaWiring.Storage(new OneReplica(store), null, null),
+                new ReplicaWiring.Peers(
                         new FakeHealth() {
                             @Override
                             public boolean isConnected(NodeId node) {
@@ -133,26 +131,24 @@ class ReplicaTest {
                             }
                         },
                         (partition, node) -> forwarded.getRef()::tell,
-                        new RaftTransport(N1, replicas, Set::of, (to, batch) -> transport
-                                .getRef()
-                                .tell(new Sent(to, batch.envelopes()))),
+                        FakeReplicas.transport(
+                                N1, resources, (to, batch) -> transport.getRef().tell(new Sent(to, batch.envelopes()))),
                         null),
-                new ReplicaContext.Observers((partition, term) -> {}, ReplicaMetrics.none()));
-        front = KIT.spawn(Replica.create(
-                PARTITION, replicaContext, ref -> passivated.getRef().tell(ref), (id, same, replica, writes) -> {
-                    inFlight = writes;
-                    local = replica;
-                    return Behaviors.receiveMessage(message -> {
-                        if (message == FAIL) {
-                            throw new IllegalStateException("the binlog fails, as the test wants it");
-                        }
-                        log.getRef().tell(message);
-                        if (message == HANG) {
-                            hanging.await();
-                        }
-                        return Behaviors.same();
-                    });
-                }));
+                new ReplicaWiring.Observers((partition, term) -> {}, ReplicaMetrics.none()));
+        front = KIT.spawn(wiring.replica(PARTITION, ref -> passivated.getRef().tell(ref), (replica, writes) -> {
+            inFlight = writes;
+            local = replica;
+            return Behaviors.receiveMessage(message -> {
+                if (message == FAIL) {
+                    throw new IllegalStateException("the binlog fails, as the test wants it");
+                }
+                log.getRef().tell(message);
+                if (message == HANG) {
+                    hanging.await();
+                }
+                return Behaviors.same();
+            });
+        }));
     }
 
     @AfterEach
@@ -183,7 +179,8 @@ class ReplicaTest {
         reachable = Set.of(N2);
         becomes(Statuses.primary(N1, 1));
         var network = new FakeTransport(N1, 1);
-        new RequestTransport(network, replicas, (partition, request) -> {}).start(response -> {}, node -> {});
+        new RequestTransport(network, replicas, resources.clock(), (partition, request) -> {})
+                .start(response -> {}, node -> {});
 
         network.loseConnectionTo(N2);
 
@@ -209,9 +206,9 @@ class ReplicaTest {
     @Test
     void writesWaitWhileTheStoreHasABacklogAndTheNodeHasUsedUpItsRate() {
         becomes(Statuses.primary(N1, 1));
-        replicas.resources().pacer().setBacklog(1);
+        resources.pacer().setBacklog(1);
         long before = System.nanoTime();
-        replicas.resources().pacer().proposed(1 << 20, replicas.clock().nanos());
+        resources.pacer().proposed(1 << 20, resources.clock().nanos());
 
         write(1, false);
 
@@ -224,12 +221,12 @@ class ReplicaTest {
     @Test
     void aBatchThatWaitsForItsTurnIsNotPostponedByOtherPartitions() {
         becomes(Statuses.primary(N1, 1));
-        replicas.resources().pacer().setBacklog(1);
-        replicas.resources().pacer().proposed(4 << 20, replicas.clock().nanos());
+        resources.pacer().setBacklog(1);
+        resources.pacer().proposed(4 << 20, resources.clock().nanos());
         write(1, false);
         Await.until("the write waits", () -> replicas.get(PARTITION).gauges().queuedWrites() > 0);
 
-        replicas.resources().pacer().proposed(1 << 30, replicas.clock().nanos());
+        resources.pacer().proposed(1 << 30, resources.clock().nanos());
 
         assertThat(proposed()).containsExactly("1/0");
     }
@@ -280,7 +277,7 @@ class ReplicaTest {
     @Test
     void aBatchThatOnlyAddsDataTakesNoLogEntryWhileADiskIsNearlyFull() {
         becomes(Statuses.primary(N1, 1));
-        replicas.resources().disks().heard(N3, DiskSpace.LOW);
+        resources.disks().heard(N3, DiskSpace.LOW);
         var key = ByteString.copyFromUtf8("k");
         var set = Operations.set(key, key, null);
         front.tell(Requests.write(1, false, 30_000, requester.getRef(), 0, List.of(set, set)));
@@ -291,7 +288,7 @@ class ReplicaTest {
                 2, false, 30_000, requester.getRef(), 0, List.of(set, Operations.deleteRange(KeySpan.ALL, null))));
         assertThat(proposed()).containsExactly("2/0", "2/1");
 
-        replicas.resources().disks().heard(N3, DiskSpace.ENOUGH);
+        resources.disks().heard(N3, DiskSpace.ENOUGH);
         front.tell(new Replica.Appended(List.of()));
         front.tell(Requests.write(3, false, 30_000, requester.getRef(), 0, List.of(set)));
         assertThat(proposed()).containsExactly("3/0");
@@ -363,12 +360,10 @@ class ReplicaTest {
                 .hasSize(2);
         forwarded.expectMessageClass(Replica.Read.class);
         KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(List.copyOf(replicas.resources().counters().primaryTransfers()))
-                    .hasSize(1);
+            assertThat(List.copyOf(resources.counters().primaryTransfers())).hasSize(1);
             return null;
         });
-        assertThat(Duration.ofNanos(
-                        replicas.resources().counters().primaryTransfers().element()))
+        assertThat(Duration.ofNanos(resources.counters().primaryTransfers().element()))
                 .isBetween(Duration.ofMillis(60), Duration.ofSeconds(20));
         // Later writes are forwarded, too.
         write(1, false);
@@ -388,8 +383,7 @@ class ReplicaTest {
         write(1, false);
         front.tell(new Replica.Appended(List.of()));
         forwarded.expectMessageClass(Replica.Write.class);
-        assertThat(List.copyOf(replicas.resources().counters().primaryTransfers()))
-                .isEmpty();
+        assertThat(List.copyOf(resources.counters().primaryTransfers())).isEmpty();
     }
 
     @Test

@@ -3,13 +3,14 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.coordinator.Reconnaissance;
-import io.aitta.partition.replica.host.AbsentReplica;
+import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaHost;
 import io.aitta.sim.VirtualProcess;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -28,6 +29,7 @@ final class ShellEntities implements ReplicaHost.Entities {
     private final NodeId id;
     private final VirtualProcess virtual;
     private final ActorSystem system;
+    private final Set<PartitionId> leaving;
     private final Map<PartitionId, ActorRef<Replica.Command>> entities = new HashMap<>();
 
     /** The messages that wait for the start, or for the end of a passivation. */
@@ -36,18 +38,19 @@ final class ShellEntities implements ReplicaHost.Entities {
     private int passivations;
 
     /** Null until {@link #start}. */
-    private ReplicaContext replicaContext;
+    private ReplicaHost.EntityFactory factory;
 
-    ShellEntities(ShellWorld world, NodeId id, VirtualProcess virtual, ActorSystem system) {
+    ShellEntities(ShellWorld world, NodeId id, VirtualProcess virtual, ActorSystem system, Set<PartitionId> leaving) {
         this.world = world;
         this.id = id;
         this.virtual = virtual;
         this.system = system;
+        this.leaving = leaving;
     }
 
     @Override
-    public void start(ReplicaContext context) {
-        replicaContext = context;
+    public void start(ReplicaHost.EntityFactory given) {
+        factory = given;
         for (var partition : List.copyOf(buffered.keySet())) {
             buffered.remove(partition).forEach(message -> tell(partition, message));
         }
@@ -55,7 +58,7 @@ final class ShellEntities implements ReplicaHost.Entities {
 
     @Override
     public void tell(PartitionId partition, Replica.Command message) {
-        if (replicaContext == null || buffered.containsKey(partition)) {
+        if (factory == null || buffered.containsKey(partition)) {
             buffered.computeIfAbsent(partition, first -> new ArrayList<>()).add(message);
         } else {
             entities.computeIfAbsent(partition, this::startEntity).tell(message);
@@ -67,31 +70,35 @@ final class ShellEntities implements ReplicaHost.Entities {
         return id.value().equals("n1") ? Reconnaissance.TRIES : 0;
     }
 
-    private ActorRef<Replica.Command> startEntity(PartitionId of) {
-        Replica.LogFactory logs = (partition, context, local, inFlight) -> {
-            var log = ReplicaLog.create(
-                    partition,
-                    context,
+    /** The real entities, with the simulator's proposers. */
+    ReplicaHost.EntityFactory factoryOf(LogWiring wiring) {
+        Replica.LogFactory logs = (local, inFlight) -> {
+            var partition = local.id();
+            var log = wiring.create(
                     local,
                     inFlight,
                     proposing -> partition.isCoordinator()
-                            ? new TurnProposer(proposing, new SimulatedAttemptThreads(world, virtual), guesses())
-                            : new FaultyProposer(proposing, world.planted));
+                            ? wiring.turnProposer(proposing, new SimulatedAttemptThreads(world, virtual), guesses())
+                            : new FaultyProposer(proposing, wiring.node(), world.planted));
             // A planted bug must be found by its consequences, and not only by an invariant.
             return world.planted == ShellBug.NONE
                     ? InvariantWatch.around(log, broken -> world.failed(partition + " on " + id + ": " + broken))
                     : log;
         };
+        return (partition, passivate) -> new HostWiring(wiring.node()).absent(partition, passivate, logs);
+    }
+
+    private ActorRef<Replica.Command> startEntity(PartitionId of) {
         String name = of.table() + "-" + of.tableEpoch() + "-" + of.partition()
                 + (passivations == 0 ? "" : "-" + passivations);
-        var front = AbsentReplica.create(of, replicaContext, ref -> passivate(of), logs);
-        var props = Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER);
+        var front = factory.create(of, ref -> passivate(of));
+        var props = Props.empty().withDispatcherFromConfig(Replica.DISPATCHER);
         return Adapter.spawn(system, Behaviors.intercept(() -> stopListener(of), front), "replica-" + name, props);
     }
 
     /** Stops a replica that has moved away. Other idle entities stay. */
     private void passivate(PartitionId of) {
-        if (replicaContext.replicas().leaving().contains(of) && buffered.putIfAbsent(of, new ArrayList<>()) == null) {
+        if (leaving.contains(of) && buffered.putIfAbsent(of, new ArrayList<>()) == null) {
             entities.get(of).tell(Replica.Signal.STOP);
         }
     }

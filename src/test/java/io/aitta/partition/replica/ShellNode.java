@@ -160,7 +160,7 @@ final class ShellNode {
     void checkHeapIsReleased() {
         for (var share :
                 List.of(HeapShare.WRITE_QUEUES, HeapShare.UNCOMMITTED, HeapShare.LARGE_WRITES, HeapShare.SNAPSHOTS)) {
-            long used = process.replicas.resources().heap().usedBytes(share);
+            long used = process.resources.heap().usedBytes(share);
             if (used != 0) {
                 throw world.failed(id + " is at rest, but has charged " + used + " bytes to " + share);
             }

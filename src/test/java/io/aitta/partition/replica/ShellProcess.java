@@ -19,13 +19,14 @@ import io.aitta.partition.replica.host.SweeperSettings;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.retention.BinlogRetention;
 import io.aitta.partition.replica.retention.Checkpointer;
-import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.raft.Input;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
 import io.aitta.sim.VirtualProcess;
+import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.Planted;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -74,7 +75,9 @@ final class ShellProcess {
 
     final NodeId id;
     final VirtualProcess virtual;
+    final NodeResources resources;
     final LocalReplicas replicas;
+    final BinlogRetention retention;
     final Store store;
     final HealthMonitor health;
     final ShellNetwork.Endpoint network;
@@ -97,18 +100,22 @@ final class ShellProcess {
         this.node = node;
         id = node.id;
         virtual = new VirtualProcess(world.time, world.random);
-        replicas = new LocalReplicas(new NodeClock(this::wallMillis, this::nanos), new HeapBudget(this::heapLimit));
-        if (world.hasColdReads) {
-            replicas.resources().setColdReads(new SimulatedColdReads(world, virtual));
-        }
+        resources = NodeResources.create(
+                new NodeClock(this::wallMillis, this::nanos),
+                new HeapBudget(this::heapLimit),
+                world.hasColdReads ? new SimulatedColdReads(world, virtual) : FakeReplicas.fastDisk(),
+                new Corruption());
+        replicas = resources.replicas();
+        retention = newRetention();
         store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
         Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, world.incomingFileBytes);
-        var disks = new HealthMonitor.Disks(replicas.resources().stalls()::fault, () -> 0, STALL);
+        var disks = new HealthMonitor.Disks(resources.stalls()::fault, () -> 0, STALL);
         health = new HealthMonitor(id, number, disks, address -> {}, this::nanos);
         network = world.network.new Endpoint(health, virtual);
         var system = virtual.start(id + "-" + number, node.disk().config().withFallback(CONFIG));
         failOnShutdown(CoordinatedShutdown.get(system));
-        plane = DataPlane.start(environment(system), options(), services());
+        var entities = new ShellEntities(world, id, virtual, system, replicas.leaving());
+        plane = DataPlane.start(environment(system, entities), options(), services(entities));
         router = plane.router();
     }
 
@@ -121,7 +128,7 @@ final class ShellProcess {
                         world.failed(id + " shuts down: " + shutdown.getShutdownReason())));
     }
 
-    private Environment environment(ActorSystem classic) {
+    private Environment environment(ActorSystem classic, ShellEntities entities) {
         var system = Adapter.toTyped(classic);
         // The backlog depends on RocksDB's own threads, and so not on the seed alone.
         var withoutBacklog =
@@ -131,10 +138,10 @@ final class ShellProcess {
                 world.aroundStore.apply(world.snapshots.watch(id, withoutBacklog)),
                 node.disk().binlogs(),
                 node.disk()::busyNanos,
-                retention());
-        var entities = new ShellEntities(world, id, virtual, classic);
+                retention,
+                bytes -> true);
         return new Environment(
-                system, replicas, world.random::nextLong, network, health, entities, withSpaceOfNode(disk));
+                system, resources, world.random::nextLong, network, health, entities, withSpaceOfNode(disk));
     }
 
     @SuppressWarnings("unchecked")
@@ -151,14 +158,14 @@ final class ShellProcess {
     }
 
     private DataPlaneOptions options() {
-        var snapshotLimits = world.binlogBytes > 0
-                ? new SnapshotLimits(2, ShellWorld.SNAPSHOT_BYTES_PER_SECOND)
-                : new SnapshotLimits(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
+        var snapshots = world.binlogBytes > 0
+                ? new SnapshotSettings(2, ShellWorld.SNAPSHOT_BYTES_PER_SECOND)
+                : new SnapshotSettings(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
 
         return new DataPlaneOptions(
                 REPLICATION,
-                new ReplicaContext.ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
-                snapshotLimits,
+                new ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
+                snapshots,
                 new ScanSettings(Duration.ofSeconds(30), 2),
                 new SweeperSettings(Duration.ofMillis(300), 2),
                 world.checkpointInterval,
@@ -166,12 +173,17 @@ final class ShellProcess {
                 STALL);
     }
 
-    private DataPlaneServices services() {
-        var observers = new ReplicaContext.Observers(
+    private DataPlaneServices services(ShellEntities entities) {
+        var observers = new ReplicaWiring.Observers(
                 (partition, term) -> world.orchestrator.elected(partition, new Primary(term, id)),
                 ReplicaMetrics.none());
         return new DataPlaneServices(
-                world.placements.apply(node), BulkReader.NONE, observers, bug -> world.failed(id + "'s lane: " + bug));
+                world.placements.apply(node),
+                () -> ClusterFacts.UNKNOWN,
+                BulkReader.NONE,
+                observers,
+                entities::factoryOf,
+                bug -> world.failed(id + "'s lane: " + bug));
     }
 
     /** The replicas evict one another's log entries. On n2, the binlog and the store have to serve everything. */
@@ -190,15 +202,25 @@ final class ShellProcess {
      * The peers of n2 catch up from its binlog, however far they lag. The other nodes retain little, and prefer snapshots.
      * So does n2 if the planted bug is not one of the binlog, because several of those bugs need snapshots.
      */
-    private BinlogRetention retention() {
+    private BinlogRetention newRetention() {
         if (world.binlogBytes > 0) {
-            return new BinlogRetention(replicas, () -> world.binlogBytes, Duration.ofDays(30));
+            return new BinlogRetention(
+                    replicas,
+                    resources.clock(),
+                    () -> ClusterFacts.UNKNOWN,
+                    () -> world.binlogBytes,
+                    Duration.ofDays(30));
         }
         boolean prefersLog = id.value().equals("n2")
                 && (world.planted == ShellBug.NONE || world.planted == ShellBug.GAP_AT_START_OF_HISTORY);
         // A purge that comes too early does no harm while its entries are retained anyway.
         long little = world.planted == ShellBug.PURGES_BEFORE_WRITE_BACK ? 0 : 1 << 20;
-        return new BinlogRetention(replicas, () -> prefersLog ? 64 << 20 : little, Duration.ofDays(30)) {
+        return new BinlogRetention(
+                replicas,
+                resources.clock(),
+                () -> ClusterFacts.UNKNOWN,
+                () -> prefersLog ? 64 << 20 : little,
+                Duration.ofDays(30)) {
             @Override
             protected long snapshotTo(LocalReplica replica, long flushed) {
                 return prefersLog ? 0 : replica.history().indexBefore(flushed, 1 << 10);

@@ -94,7 +94,7 @@ class SlowDiskTest extends LiveGroup {
                 var disk3 = stall(nodes.get(2))) {
             assertThat(write(primary).join()).isInstanceOf(WriteReply.Unknown.class);
             for (var node : holders) {
-                node.await("it knows that it hangs", node.replicas.resources()::isStalled);
+                node.await("it knows that it hangs", node.resources.stalls()::isStalled);
                 node.await("it reaches nobody", () -> holders.stream()
                         .noneMatch(other -> other != node && node.health.isReachable(other.id)));
                 assertRejected(write(node), "the journal of node " + node.id + " has not responded for");

@@ -79,7 +79,7 @@ class SnapshotLoopTest {
         receiver.kill();
         passUntil("writes are not slowed", 31, () -> catchUps().stream().allMatch(each -> each.getWriteLimit() == 0));
         assertWritesHaveTheirFullRate();
-        assertThat(primary.replicas.retention().getRetainedBytes()).isLessThanOrEqualTo(BINLOG_BYTES);
+        assertThat(primary.retention.lastReport().getRetainedBytes()).isLessThanOrEqualTo(BINLOG_BYTES);
     }
 
     private void assertWritesHaveTheirFullRate() {
@@ -90,7 +90,7 @@ class SnapshotLoopTest {
     }
 
     private List<CatchUpReport> catchUps() {
-        return primary.replicas.retention().getCatchUpsList();
+        return primary.retention.lastReport().getCatchUpsList();
     }
 
     private long lagOfReceiver() {

@@ -8,6 +8,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.snapshot.SnapshotLimits;
+import io.aitta.partition.replica.snapshot.SnapshotSettings;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.Resets;
 import io.aitta.partition.watch.ChangeAccess;
@@ -40,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Snapshots from n1 to n2. A new replica always needs one, and n1 prefers one for a replica that lags. */
 @Tag("slow")
-class SnapshotTransferTest {
+class SnapshotTransferTest implements LiveNode.Setup {
     private static final int MIB = 1 << 20;
     private static final int VALUE = 256 << 10;
     private static final List<PartitionId> PARTITIONS =
@@ -53,16 +54,25 @@ class SnapshotTransferTest {
     /**
      * One snapshot at a time, at 2 MiB per second. Each partition has 3 MiB, so its snapshot takes about 1.5 seconds.
      */
-    private final SnapshotLimits limits = new SnapshotLimits(1, 2 * MIB);
+    private final SnapshotSettings settings = new SnapshotSettings(1, 2 * MIB);
 
     private LiveNode n1;
     private LiveNode n2;
 
+    /** The limits of n2, which fetches the snapshots. */
+    private SnapshotLimits limits;
+
+    @Override
+    public SnapshotSettings snapshots() {
+        return settings;
+    }
+
     @BeforeEach
     void start() {
         PARTITIONS.forEach(partition -> assignments.found(partition, Statuses.N1));
-        n1 = new LiveNode("n1", dir.resolve("n1"), assignments, null, limits);
-        n2 = new LiveNode("n2", dir.resolve("n2"), assignments, n1, limits);
+        n1 = new LiveNode("n1", dir.resolve("n1"), assignments, null, this);
+        n2 = new LiveNode("n2", dir.resolve("n2"), assignments, n1, this);
+        limits = n2.wiring.tuning().snapshots();
         n1.await("n2", () -> n1.health.isReachable(Statuses.N2));
         n2.await("n1", () -> n2.health.isReachable(Statuses.N1));
         PARTITIONS.forEach(this::fill);
@@ -194,7 +204,7 @@ class SnapshotTransferTest {
                 "removed",
                 () -> n2.replicas.get(p) == null
                         && !n2.store.partitions().contains(p)
-                        && !n2.replicaContext.binlogs().persistenceIds().contains(ReplicaLog.persistenceId(n2.id, p)));
+                        && !n2.journal.binlogs().persistenceIds().contains(ReplicaLog.persistenceId(n2.id, p)));
 
         resumeTransfers();
         addLearner(PARTITIONS.get(1));
@@ -242,7 +252,7 @@ class SnapshotTransferTest {
         stopTransfersAfterTheirFirstChunk();
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
-        long lease = n1.replicaContext.tuning().replication().leaseNanos();
+        long lease = n1.wiring.tuning().replication().leaseNanos();
         var offer = new PeerMessage.SnapshotOffer(
                 status.term(), System.nanoTime(), lease, status.lastIndex().next(), 0);
         // The offer is repeated, because the only permit for a fetch may not be free yet.
@@ -257,11 +267,7 @@ class SnapshotTransferTest {
     }
 
     private ChangeAccess changesOn(LiveNode node) {
-        return new ChangeTails(
-                node.router,
-                assignments,
-                node.kit.system().executionContext(),
-                node.replicas.resources().heap());
+        return new ChangeTails(node.router, assignments, node.kit.system().executionContext(), node.resources.heap());
     }
 
     /** Uses up the bandwidth of the next minutes. */

@@ -108,7 +108,7 @@ class SplitTest {
         }
 
         recoverRootOnN3();
-        assertThat(n3.replicaContext.splits().mayStart(table.get(1).id()))
+        assertThat(n3.wiring.splits().mayStart(table.get(1).id()))
                 .as("its majority may return")
                 .isFalse();
         table = table.stream().map(partition -> partition.recovering(N3)).toList();
@@ -180,7 +180,7 @@ class SplitTest {
     }
 
     private static Assignments viewOf(LiveNode node) {
-        return (Assignments) node.replicaContext.placements();
+        return (Assignments) node.wiring.placements();
     }
 
     private LiveNode node(String name, Path dir) {

@@ -31,10 +31,14 @@ class StuckPrimaryTest extends LiveGroup {
 
     private final EndlessLoop loop = new EndlessLoop();
 
+    @Override
+    public PublicationHandler publications(PublicationHandler real) {
+        return loop;
+    }
+
     @Test
     void theNextPrimaryRejectsTheRequestAndServesAllOthers() {
         start(new NodeId("n1"), new NodeId("n2"), new NodeId("n3"));
-        nodes.forEach(node -> node.replicas.handlePublicationsWith(loop));
         var old = primary().orElseThrow();
         var other = otherThan(old);
         try (loop) {
@@ -59,7 +63,7 @@ class StuckPrimaryTest extends LiveGroup {
     private void awaitStuck(LiveNode node) {
         node.await("the request runs", () -> loop.runs.get() > 0);
         node.await("its replica is stuck", () -> {
-            node.replicas.resources().stalls().checkReplicas(node.id, Duration.ofSeconds(1));
+            node.resources.stalls().checkReplicas(node.id, Duration.ofSeconds(1));
             return node.replicas.get(P).isStuck();
         });
     }

@@ -7,12 +7,18 @@ import io.aitta.storage.rocksdb.DiskSpace;
 import io.aitta.storage.rocksdb.Store;
 import java.time.Duration;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 
 /** A store and a journal on a disk that never fills up. */
 record UnlimitedDisk(
-        ActorSystem<?> system, Store store, Binlogs binlogs, LongSupplier busyNanos, BinlogRetention retention)
+        ActorSystem<?> system,
+        Store store,
+        Binlogs binlogs,
+        LongSupplier busyNanos,
+        BinlogRetention retention,
+        LongPredicate spaceForSnapshots)
         implements Disk {
     @Override
     public long journalBusyNanos() {
@@ -21,7 +27,7 @@ record UnlimitedDisk(
 
     @Override
     public boolean hasSpaceForSnapshot(long bytes) {
-        return true;
+        return spaceForSnapshots.test(bytes);
     }
 
     @Override

@@ -79,8 +79,8 @@ class UnseenMovesTest {
     }
 
     private static List<Long> primaryTransfers() {
-        var times = new ArrayList<>(n1.replicas.resources().counters().primaryTransfers());
-        times.addAll(n2.replicas.resources().counters().primaryTransfers());
+        var times = new ArrayList<>(n1.resources.counters().primaryTransfers());
+        times.addAll(n2.resources.counters().primaryTransfers());
         return times;
     }
 

@@ -3,7 +3,6 @@ package io.aitta.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.HeapPool;
-import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.partition.replica.flow.QueueMemory;
 import java.time.Duration;
 import java.util.ArrayList;

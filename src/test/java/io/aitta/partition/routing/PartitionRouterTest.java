@@ -20,6 +20,7 @@ import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.FakeStore;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.reads.SnapshotId;
@@ -56,15 +57,16 @@ class PartitionRouterTest {
     private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.defaultReference());
     private static final Duration LONG = Duration.ofSeconds(30);
 
-    private final LocalReplicas replicas = new LocalReplicas();
+    private final NodeResources resources = FakeReplicas.node();
+    private final LocalReplicas replicas = resources.replicas();
     private final FakeHealth health = new FakeHealth();
 
     private final FakePlacements placements = new FakePlacements();
     private final Map<NodeId, TestProbe<Replica.Command>> remote =
             Map.of(N1, KIT.createTestProbe(), N2, KIT.createTestProbe(), N3, KIT.createTestProbe());
-    private final PartitionRouter router = new PartitionRouter(
+    private final PartitionRouter router = FakeReplicas.router(
             N1,
-            replicas,
+            resources,
             placements,
             (partition, node) -> remote.get(node).getRef()::tell,
             null,
@@ -537,7 +539,7 @@ class PartitionRouterTest {
         store.reach(9);
         store.corrupt();
         var local = FakeReplicas.add(
-                replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), store);
+                resources, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), store);
         FakeReplicas.publish(local, Statuses.primary(N1, 9));
         var rejection = (Rejection) join(read(ReadLevel.STRONG));
         assertThat(rejection.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
@@ -614,7 +616,7 @@ class PartitionRouterTest {
     private LocalReplica local(TestProbe<Replica.Command> front, io.aitta.raft.Status status, long applied) {
         var store = new FakeStore();
         store.reach(applied);
-        var local = FakeReplicas.add(replicas, N1, PARTITION, front.getRef(), store);
+        var local = FakeReplicas.add(resources, N1, PARTITION, front.getRef(), store);
         FakeReplicas.publish(local, status);
         return local;
     }

@@ -5,7 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.health.FakeHealth;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplica;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.ReadingNode;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.requests.Placements;
@@ -39,7 +39,7 @@ final class ChangeNode {
 
         void lose(ChangeNode node) {
             unreachable.add(node.id);
-            nodes.values().forEach(each -> FakeReplicas.tellReachability(each.replicas, node.id, false));
+            nodes.values().forEach(each -> FakeReplicas.tellReachability(each.resources.replicas(), node.id, false));
         }
 
         @Override
@@ -86,7 +86,7 @@ final class ChangeNode {
     static final PartitionId P = new PartitionId("t", 1, 0);
 
     final NodeId id;
-    final LocalReplicas replicas;
+    final NodeResources resources;
     final ChangeAccess access;
     private final Cluster cluster;
     private final ReadingNode node;
@@ -109,15 +109,10 @@ final class ChangeNode {
                 health,
                 (partition, to) -> cluster.nodes.get(to).node.entity()::tell,
                 kit);
-        replicas = node.replicas;
+        resources = node.resources;
         var timeouts = new ChangeTails.Timeouts(
                 Duration.ofSeconds(1), Duration.ofMillis(20), unavailable, Duration.ofMillis(500));
-        access = new ChangeTails(
-                node.router,
-                cluster,
-                kit.system().executionContext(),
-                replicas.resources().heap(),
-                timeouts);
+        access = new ChangeTails(node.router, cluster, kit.system().executionContext(), resources.heap(), timeouts);
     }
 
     /** The first replica is the primary. */

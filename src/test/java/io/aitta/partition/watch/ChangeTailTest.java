@@ -246,7 +246,7 @@ class ChangeTailTest {
     void whileTheLocalDiskHangsAnotherNodeServesTheChanges() {
         var second = new FakeReplicaStore();
         var watcher = watchHereWithACopyOn(second);
-        FakeReplicas.stall(n1.replicas, true);
+        FakeReplicas.stall(n1.resources, true);
         second.set("k", "w");
         n2.notifyProgress();
         await(() -> assertThat(watcher.indexes()).isEqualTo(upTo(2)));
@@ -451,7 +451,7 @@ class ChangeTailTest {
         var second = new FakeReplicaStore();
         var watcher = watchHereWithACopyOn(second);
         cluster.lose(n2);
-        FakeReplicas.stall(n1.replicas, true);
+        FakeReplicas.stall(n1.resources, true);
         // When this has completed, the tail has handled the stall.
         where(n1);
         cluster.unreachable.remove(n2.id);

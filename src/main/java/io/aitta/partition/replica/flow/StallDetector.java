@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.flow;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
@@ -111,6 +112,16 @@ public final class StallDetector {
     /** The current stall; empty if the disks respond. */
     public Optional<Stall> stall() {
         return stall;
+    }
+
+    /** Whether a disk of this node hangs. */
+    public boolean isStalled() {
+        return stall.isPresent();
+    }
+
+    /** Whether a disk hangs, or this node's replica of the partition is stuck. */
+    public boolean isStalled(PartitionId partition) {
+        return isStalled() || stuck.contains(partition);
     }
 
     /** A hung disk comes first: it explains a stuck replica, whose request is then not to blame. */

@@ -3,8 +3,8 @@ package io.aitta.partition.replica.host;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.ReplicaContext;
-import io.aitta.partition.replica.ReplicaLog;
+import io.aitta.partition.replica.ReplicaRoutes;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.Optional;
@@ -24,7 +24,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * request waits until {@link ReplicaHost} starts the replica. Otherwise it is rejected, and the sender may try another
  * node.
  */
-public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
+final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     /** The maximum number of requests waiting for the replica to start. */
     static final int WAITING = 1_000;
 
@@ -34,40 +34,31 @@ public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private static final Duration TICK = Duration.ofMillis(50);
 
     private final PartitionId id;
-    private final ReplicaContext replicaContext;
+    private final StartPolicy policy;
+    private final ReplicaRoutes routes;
+    private final NodeClock clock;
     private final Consumer<ActorRef<Replica.Command>> passivate;
-    private final Replica.LogFactory logs;
+    private final Behavior<Replica.Command> replica;
     private final StashBuffer<Replica.Command> waiting;
     private final TimerScheduler<Replica.Command> timers;
 
-    public static Behavior<Replica.Command> create(
-            PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Replica.Command>> passivate) {
-        return create(id, replicaContext, passivate, ReplicaLog::create);
-    }
-
-    public static Behavior<Replica.Command> create(
-            PartitionId id,
-            ReplicaContext replicaContext,
-            Consumer<ActorRef<Replica.Command>> passivate,
-            Replica.LogFactory logs) {
-        return Behaviors.withStash(
-                WAITING,
-                waiting -> Behaviors.setup(context -> Behaviors.withTimers(
-                        timers -> new AbsentReplica(context, timers, id, replicaContext, passivate, logs, waiting))));
-    }
-
-    private AbsentReplica(
+    /** @param replica what this actor becomes when the replica may start */
+    AbsentReplica(
             ActorContext<Replica.Command> context,
             TimerScheduler<Replica.Command> timers,
             PartitionId id,
-            ReplicaContext replicaContext,
+            StartPolicy policy,
+            ReplicaRoutes routes,
+            NodeClock clock,
             Consumer<ActorRef<Replica.Command>> passivate,
-            Replica.LogFactory logs,
+            Behavior<Replica.Command> replica,
             StashBuffer<Replica.Command> waiting) {
         super(context);
-        this.logs = logs;
+        this.replica = replica;
         this.id = id;
-        this.replicaContext = replicaContext;
+        this.policy = policy;
+        this.routes = routes;
+        this.clock = clock;
         this.passivate = passivate;
         this.waiting = waiting;
         this.timers = timers;
@@ -87,29 +78,18 @@ public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
                 .build();
     }
 
-    /**
-     * Whether the node may start the replica. If the node had a replica of the partition before, that replica must have
-     * been removed completely.
-     */
-    static boolean mayBegin(PartitionId id, ReplicaContext replicaContext) {
-        return replicaContext.placements().isHeldBy(replicaContext.self(), id)
-                && !replicaContext.replicas().leaving().contains(id)
-                && !replicaContext.replicas().isSuspended()
-                && replicaContext.splits().mayStart(id);
-    }
-
     private Behavior<Replica.Command> onWake() {
-        if (!mayBegin(id, replicaContext)) {
+        if (!policy.mayBegin(id)) {
             return this;
         }
         getContext().cancelReceiveTimeout();
-        return waiting.unstashAll(Replica.create(id, replicaContext, passivate, logs));
+        return waiting.unstashAll(replica);
     }
 
     private Behavior<Replica.Command> onRequest(Replica.Request request) {
         var target = target();
         if (request.hops() < Replica.MAX_HOPS && target.isPresent()) {
-            request.forward(replicaContext.peers().refs().of(id, target.get()));
+            request.forward(routes.of(id, target.get()));
         } else {
             keepOrReject(request);
         }
@@ -121,28 +101,13 @@ public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
      * Otherwise it is any reachable node with a replica, preferably the primary. Empty if there is no such node.
      */
     private Optional<NodeId> target() {
-        return isExpectedHere()
-                ? replicaContext.placements().primaryOf(id).filter(replicaContext.reachesReplicaOf(id))
-                : replicaContext
-                        .placements()
-                        .nodesFor(id, replicaContext.reachesReplicaOf(id))
-                        .findFirst();
-    }
-
-    /** Whether the topology assigns the partition to this node or is about to, and its replica may start soon. */
-    private boolean isExpectedHere() {
-        return (replicaContext.splits().isUnannounced(id)
-                        || replicaContext.placements().holdersOf(id).contains(replicaContext.self()))
-                && !replicaContext.replicas().isSuspended();
+        return policy.isExpectedHere(id) ? routes.otherPrimary(id) : routes.otherHolder(id);
     }
 
     private void keepOrReject(Replica.Request request) {
-        long now = replicaContext.replicas().clock().nanos();
-        if (!isExpectedHere()) {
-            var reason =
-                    replicaContext.placements().isGone(id) ? ErrorReason.PARTITION_NOT_FOUND : ErrorReason.NO_PRIMARY;
-            String why = replicaContext.replicas().isSuspended() ? " has corrupt data, and runs" : " holds";
-            request.reject(reason, "node " + replicaContext.self() + why + " no replica of " + id);
+        long now = clock.nanos();
+        if (!policy.isExpectedHere(id)) {
+            policy.rejectUnexpected(id, request);
         } else if (request.isLate(now) || now - request.sinceNanos() > IDLE.toNanos()) {
             rejectAsNotStarted(request);
         } else if (waiting.isFull()) {
@@ -167,7 +132,6 @@ public final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     }
 
     private void rejectAsNotStarted(Replica.Request request) {
-        request.reject(
-                ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " was not started");
+        request.reject(ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + policy.self() + " was not started");
     }
 }

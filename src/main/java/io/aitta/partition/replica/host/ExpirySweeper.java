@@ -7,10 +7,12 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.StoreException;
@@ -29,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Removes expired keys by ordinary writes, if the partition's primary is on this node, and measures how late that is
- * ({@link LocalReplica#expiryLagMillis}). There is one sweeper for each node.
+ * ({@code ReplicaGauges.expiryLagMillis}). There is one sweeper for each node.
  *
  * <p>The sweeper makes removal timely, even in a partition that gets no writes. A partition has one removal write in
  * progress at a time, until no expired key is left. These writes take turns with the clients' writes in the partition's
@@ -57,6 +59,8 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(10);
 
     private final LocalReplicas replicas;
+    private final NodeClock clock;
+    private final ColdReads coldReads;
     private final PartitionAccess partitions;
     private final byte[] removal;
     /** Replicas with expired keys, in FIFO order. */
@@ -73,19 +77,27 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private final Set<LocalReplica> searching = new HashSet<>();
 
     public static Behavior<Command> create(
-            LocalReplicas replicas, PartitionAccess partitions, SweeperSettings settings) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new ExpirySweeper(context, timers, replicas, partitions, settings)));
+            LocalReplicas replicas,
+            NodeClock clock,
+            ColdReads coldReads,
+            PartitionAccess partitions,
+            SweeperSettings settings) {
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new ExpirySweeper(context, timers, replicas, clock, coldReads, partitions, settings)));
     }
 
     private ExpirySweeper(
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             LocalReplicas replicas,
+            NodeClock clock,
+            ColdReads coldReads,
             PartitionAccess partitions,
             SweeperSettings settings) {
         super(context);
         this.replicas = replicas;
+        this.clock = clock;
+        this.coldReads = coldReads;
         this.partitions = partitions;
         removal = Operations.removeExpired(settings.batchSize());
         timers.startTimerWithFixedDelay(Check.INSTANCE, settings.interval());
@@ -126,7 +138,6 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
             replica.gauges().setExpiryLagMillis(0);
             return;
         }
-        var coldReads = replicas.resources().coldReads();
         try {
             queueIfDue(replica, coldReads.withoutWaiting(() -> nextExpiryMillis(replica)), dueMillis);
         } catch (RowReader.NotCached cold) {
@@ -190,7 +201,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private void begin(LocalReplica replica) {
         long beganMillis = partitions.nowMillis();
-        long deadlineNanos = replicas.clock().nanos() + WRITE_LIMIT.toNanos();
+        long deadlineNanos = clock.nanos() + WRITE_LIMIT.toNanos();
         inFlight.add(replica);
         getContext()
                 .pipeToSelf(

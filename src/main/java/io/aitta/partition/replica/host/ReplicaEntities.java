@@ -3,8 +3,8 @@ package io.aitta.partition.replica.host;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.remote.RequestTransport;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,6 +30,7 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
 
     private final ActorSystem<?> system;
     private final NodeId self;
+    private final ClusterHealth health;
 
     /** The messages that have arrived before the region was started, in order. */
     @GuardedBy("this")
@@ -39,9 +40,10 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
     @GuardedBy("this")
     private @Nullable ActorRef<ShardingEnvelope<Replica.Command>> region;
 
-    public ReplicaEntities(ActorSystem<?> system, NodeId self) {
+    public ReplicaEntities(ActorSystem<?> system, NodeId self, ClusterHealth health) {
         this.system = system;
         this.self = self;
+        this.health = health;
     }
 
     /**
@@ -60,29 +62,27 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
     }
 
     @Override
-    public void start(ReplicaContext replicaContext) {
+    public void start(ReplicaHost.EntityFactory factory) {
         var sharding = ClusterSharding.get(system);
         started(sharding.init(Entity.of(TYPE, entity -> {
                     int separator = entity.getEntityId().indexOf(SEPARATOR);
                     var node = new NodeId(entity.getEntityId().substring(0, separator));
-                    if (!node.equals(replicaContext.self())) {
+                    if (!node.equals(self)) {
                         throw new IllegalStateException(
-                                "replica " + entity.getEntityId() + " was sent to node " + replicaContext.self());
+                                "replica " + entity.getEntityId() + " was sent to node " + self);
                     }
                     var partition = PartitionId.parse(entity.getEntityId().substring(separator + 1));
                     Consumer<ActorRef<Replica.Command>> passivate =
                             actor -> entity.getShard().tell(new ClusterSharding.Passivate<>(actor));
                     // The request may have arrived before the topology, after the replica was removed, or at a
                     // different node with the same id.
-                    return AbsentReplica.mayBegin(partition, replicaContext)
-                            ? Replica.create(partition, replicaContext, passivate)
-                            : AbsentReplica.create(partition, replicaContext, passivate);
+                    return factory.create(partition, passivate);
                 })
                 .withMessageExtractor(new Extractor())
-                .withAllocationStrategy(new OwnNodeAllocation(system, replicaContext.health()))
+                .withAllocationStrategy(new OwnNodeAllocation(system, health))
                 .withSettings(ClusterShardingSettings.create(system))
                 .withStopMessage(Replica.Signal.STOP)
-                .withEntityProps(Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER))));
+                .withEntityProps(Props.empty().withDispatcherFromConfig(Replica.DISPATCHER))));
     }
 
     private synchronized void started(ActorRef<ShardingEnvelope<Replica.Command>> ref) {

@@ -3,9 +3,10 @@ package io.aitta.partition.replica.host;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.LocalReplica;
+import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.LocalReplicas.PendingStarts;
+import io.aitta.partition.replica.LocalSplits;
 import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.ReplicaLog;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.storage.journal.Binlogs;
@@ -17,12 +18,13 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 import org.jspecify.annotations.Nullable;
@@ -59,10 +61,17 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     /** Runs the actors of this node's replicas, one for each partition. Thread-safe. */
     public interface Entities {
         /** Must be called once. Earlier messages wait for this call. */
-        void start(ReplicaContext replicaContext);
+        void start(EntityFactory factory);
 
         /** Sends a message to the partition's actor, which is started if necessary. */
         void tell(PartitionId partition, Replica.Command message);
+    }
+
+    /** Creates the behavior of a partition's actor on this node. */
+    @FunctionalInterface
+    public interface EntityFactory {
+        /** @param passivate asks for {@link Replica.Signal#STOP}, and has later messages to the actor buffered */
+        Behavior<Replica.Command> create(PartitionId partition, Consumer<ActorRef<Replica.Command>> passivate);
     }
 
     public sealed interface Command {}
@@ -83,7 +92,14 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private record RemoveAgain(PartitionId id) implements Command {}
 
-    private final ReplicaContext replicaContext;
+    private final NodeId node;
+    private final LocalReplicas replicas;
+    private final Placements placements;
+    private final Store store;
+    private final Binlogs binlogs;
+    private final LocalSplits splits;
+    private final StartPolicy policy;
+    private final Entities entities;
     private final TimerScheduler<Command> timers;
     private final Executor blocking;
     /**
@@ -103,11 +119,6 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     /** Whether the last review has found a replica that may start and does not run yet. */
     private boolean awaitsStarts;
-
-    public static Behavior<Command> create(ReplicaContext replicaContext, Entities entities) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, entities)));
-    }
 
     /**
      * Whether the store has data, but the journal has no binlog of this node. The data of replicas that are being
@@ -129,41 +140,55 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         }
     }
 
-    private ReplicaHost(
+    ReplicaHost(
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
-            ReplicaContext replicaContext,
-            Entities entities) {
+            NodeId node,
+            LocalReplicas replicas,
+            Placements placements,
+            Store store,
+            Binlogs binlogs,
+            LocalSplits splits,
+            StartPolicy policy,
+            Entities entities,
+            EntityFactory factory) {
         super(context);
-        this.replicaContext = replicaContext;
+        this.node = node;
+        this.replicas = replicas;
+        this.placements = placements;
+        this.store = store;
+        this.binlogs = binlogs;
+        this.splits = splits;
+        this.policy = policy;
+        this.entities = entities;
         this.timers = timers;
-        this.unsure = replicaContext.replicas().unsure();
+        this.unsure = replicas.unsure();
         this.blocking =
-                context.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+                context.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         findLeftBehind();
         var self = context.getSelf();
         // A replica that has failed is started again.
-        replicaContext.replicas().onRemoved(id -> self.tell(Review.INSTANCE));
-        replicaContext.replicas().onSlotsChanged(() -> self.tell(Review.INSTANCE));
-        entities.start(replicaContext);
+        replicas.onRemoved(id -> self.tell(Review.INSTANCE));
+        replicas.onSlotsChanged(() -> self.tell(Review.INSTANCE));
+        entities.start(factory);
         context.getSelf().tell(Review.INSTANCE);
     }
 
     private void findLeftBehind() {
-        var prefix = ReplicaLog.persistenceIdPrefix(replicaContext.self());
-        for (var persistenceId : replicaContext.binlogs().persistenceIds()) {
+        var prefix = ReplicaLog.persistenceIdPrefix(node);
+        for (var persistenceId : binlogs.persistenceIds()) {
             if (persistenceId.startsWith(prefix)) {
                 leftBehind.add(PartitionId.parse(persistenceId.substring(prefix.length())));
             }
         }
-        var stored = new TreeSet<>(replicaContext.store().partitions());
+        var stored = new TreeSet<>(store.partitions());
         leftBehind.addAll(stored);
-        if (!replicaContext.placements().isKnown(replicaContext.self())) {
+        if (!placements.isKnown(node)) {
             unsure.addAll(leftBehind);
         }
         for (var id : stored) {
-            if (replicaContext.store().replica(id).applyState().getLeaving()
-                    && replicaContext.replicas().leaving().add(id)) {
+            if (store.replica(id).applyState().getLeaving()
+                    && replicas.leaving().add(id)) {
                 remove(id);
             }
         }
@@ -194,22 +219,18 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         if (isShuttingDown()) {
             return this;
         }
-        replicaContext.replicas().all().stream()
+        replicas.all().stream()
                 .filter(LocalReplica::isPrimary)
-                .filter(primary -> replicaContext
-                        .splits()
-                        .due(primary.id(), primary.slots())
-                        .isPresent())
+                .filter(primary -> splits.due(primary.id(), primary.slots()).isPresent())
                 .forEach(primary -> primary.log().tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
         awaitsStarts = false;
         queued.clear();
-        for (var id : replicaContext.placements().heldBy(replicaContext.self())) {
+        for (var id : placements.heldBy(node)) {
             unsure.remove(id);
-            if (replicaContext.replicas().get(id) == null
-                    && !replicaContext.replicas().leaving().contains(id)) {
+            if (replicas.get(id) == null && !replicas.leaving().contains(id)) {
                 missing = true;
-                awaitsStarts |= AbsentReplica.mayBegin(id, replicaContext);
+                awaitsStarts |= policy.mayBegin(id);
                 // The first WAKE may have been lost, or have come before the replica was allowed to start.
                 if (starting.contains(id)) {
                     wake(id);
@@ -220,7 +241,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         }
         startQueued();
         for (var id : present()) {
-            if (mustBeRemoved(id) && replicaContext.replicas().leaving().add(id)) {
+            if (mustBeRemoved(id) && replicas.leaving().add(id)) {
                 retire(id);
             }
         }
@@ -242,7 +263,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 starting.add(id);
             }
         }
-        replicaContext.replicas().publish(new PendingStarts(awaitsStarts, queued.size()));
+        replicas.publish(new PendingStarts(awaitsStarts, queued.size()));
         if (!queued.isEmpty()) {
             timers.startSingleTimer(StartMore.INSTANCE, START_INTERVAL);
         }
@@ -250,31 +271,31 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     }
 
     private void wake(PartitionId id) {
-        replicaContext.peers().refs().of(id, replicaContext.self()).tell(Replica.Signal.WAKE);
+        entities.tell(id, Replica.Signal.WAKE);
     }
 
     /** Whether a replica that was woken is replaying its binlog, or is about to. */
     private boolean isStarting(PartitionId id) {
-        var replica = replicaContext.replicas().get(id);
-        return replica == null ? AbsentReplica.mayBegin(id, replicaContext) : replica.isStarting();
+        var replica = replicas.get(id);
+        return replica == null ? policy.mayBegin(id) : replica.isStarting();
     }
 
     private Set<PartitionId> present() {
-        replicaContext.replicas().all().forEach(replica -> leftBehind.add(replica.id()));
+        replicas.all().forEach(replica -> leftBehind.add(replica.id()));
         // A split also creates children that never start here.
-        leftBehind.addAll(replicaContext.store().partitions());
+        leftBehind.addAll(store.partitions());
         // Sorted, so that a simulation repeats in another JVM: Set.copyOf has a different order in each.
         return new TreeSet<>(leftBehind);
     }
 
     private boolean mustBeRemoved(PartitionId id) {
-        return replicaContext.placements().isGone(id)
-                || replicaContext.splits().isDuplicate(id)
-                || replicaContext.placements().isElsewhere(replicaContext.self(), id) && !unsure.contains(id);
+        return placements.isGone(id)
+                || splits.isDuplicate(id)
+                || placements.isElsewhere(node, id) && !unsure.contains(id);
     }
 
     private void retire(PartitionId id) {
-        var replica = replicaContext.replicas().get(id);
+        var replica = replicas.get(id);
         if (replica == null) {
             remove(id);
         } else {
@@ -288,7 +309,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             return remove(stopped.id());
         }
         // The partition was assigned to this node again meanwhile, so the replica continues with its data.
-        replicaContext.replicas().leaving().remove(stopped.id());
+        replicas.leaving().remove(stopped.id());
         return onReview();
     }
 
@@ -299,9 +320,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private CompletionStage<Void> removal(PartitionId id) {
         return CompletableFuture.runAsync(() -> markAsLeaving(id), blocking)
-                .thenCompose(
-                        marked -> replicaContext.binlogs().drop(ReplicaLog.persistenceId(replicaContext.self(), id)))
-                .thenRunAsync(() -> replicaContext.store().drop(id), blocking);
+                .thenCompose(marked -> binlogs.drop(ReplicaLog.persistenceId(node, id)))
+                .thenRunAsync(() -> store.drop(id), blocking);
     }
 
     /**
@@ -309,8 +329,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
      * used.
      */
     private void markAsLeaving(PartitionId id) {
-        replicaContext.store().replica(id).leave();
-        replicaContext.store().flush();
+        store.replica(id).leave();
+        store.flush();
     }
 
     private Behavior<Command> onRemoved(Removed removed) {
@@ -322,8 +342,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         }
         leftBehind.remove(id);
         unsure.remove(id);
-        replicaContext.replicas().leaving().remove(id);
+        replicas.leaving().remove(id);
         getContext().getLog().info("Removed the data of {}, which this node no longer holds", id);
-        return replicaContext.placements().isHeldBy(replicaContext.self(), id) ? onReview() : this;
+        return placements.isHeldBy(node, id) ? onReview() : this;
     }
 }

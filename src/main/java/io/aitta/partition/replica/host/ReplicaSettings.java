@@ -4,7 +4,7 @@ import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
 import io.aitta.config.ConfigSection;
 import io.aitta.config.Settings;
-import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
+import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;

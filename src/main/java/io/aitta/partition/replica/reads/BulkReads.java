@@ -13,9 +13,11 @@ import io.aitta.partition.replica.BulkReader;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReadGate;
-import io.aitta.partition.replica.ReplicaContext;
+import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.binlog.ChangeLog;
+import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.cold.IoThreads;
+import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.reads.OpenScans.Snapshot;
 import io.aitta.partition.replica.reads.OpenScans.Taken;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
@@ -27,6 +29,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.RunReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.record.v1.RunResponse;
@@ -66,26 +69,30 @@ public final class BulkReads implements BulkReader {
     private static final Logger LOG = LoggerFactory.getLogger(BulkReads.class);
 
     private final LocalReplicas replicas;
+    private final ColdReads coldReads;
     private final OpenScans openScans;
     private final Executor executor;
 
     private final BulkReader searches;
 
-    /** For a node that serves no searches. */
-    public BulkReads(LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system) {
-        this(replicas, settings, system, BulkReader.NONE);
-    }
-
     /** @param searches serves {@link Query.Search}, on threads of its own */
-    public BulkReads(LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system, BulkReader searches) {
+    public BulkReads(
+            LocalReplicas replicas,
+            ColdReads coldReads,
+            NodeClock clock,
+            StallDetector stalls,
+            ScanSettings settings,
+            ActorSystem<?> system,
+            BulkReader searches) {
         this.searches = searches;
-        var dispatcher = system.dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER));
+        var dispatcher = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         this.replicas = replicas;
-        this.openScans = new OpenScans(settings.snapshots(), settings.keep(), replicas.clock()::nanos);
+        this.coldReads = coldReads;
+        this.openScans = new OpenScans(settings.snapshots(), settings.keep(), clock::nanos);
         this.executor = dispatcher;
         replicas.onRemoved(openScans::endAllOf);
-        replicas.resources().stalls().onChange(() -> replicas.all()
-                .forEach(replica -> replica.progress().notifyListeners()));
+        stalls.onChange(
+                () -> replicas.all().forEach(replica -> replica.progress().notifyListeners()));
         system.scheduler().scheduleWithFixedDelay(SWEEP, SWEEP, openScans::endUnused, dispatcher);
     }
 
@@ -126,7 +133,6 @@ public final class BulkReads implements BulkReader {
      * the node's budget of disk reads and does not block a thread of the bulk dispatcher.
      */
     private Executor executorForRows() {
-        var coldReads = replicas.resources().coldReads();
         return coldReads.isDiskSlow() ? coldReads.executor(IoThreads.Priority.BACKGROUND) : executor;
     }
 

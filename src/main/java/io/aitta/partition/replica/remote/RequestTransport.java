@@ -9,6 +9,7 @@ import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionNames;
 import io.aitta.partition.transport.DataTransport;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaResponse;
@@ -25,6 +26,7 @@ import java.util.function.Consumer;
 public final class RequestTransport implements ReplicaRefs {
     private final DataTransport network;
     private final LocalReplicas replicas;
+    private final NodeClock clock;
     private final BiConsumer<PartitionId, Replica.Command> entities;
 
     // Set once, before any message arrives.
@@ -33,9 +35,13 @@ public final class RequestTransport implements ReplicaRefs {
 
     /** @param entities sends a message to a partition's entity on this node, which is started if necessary */
     public RequestTransport(
-            DataTransport network, LocalReplicas replicas, BiConsumer<PartitionId, Replica.Command> entities) {
+            DataTransport network,
+            LocalReplicas replicas,
+            NodeClock clock,
+            BiConsumer<PartitionId, Replica.Command> entities) {
         this.network = network;
         this.replicas = replicas;
+        this.clock = clock;
         this.entities = entities;
     }
 
@@ -81,7 +87,7 @@ public final class RequestTransport implements ReplicaRefs {
         var origin = request.replyTo() instanceof Remote remote
                 ? remote
                 : new Remote(this, network.self(), network.process());
-        var encoded = RequestCodec.encode(request, replicas.clock().nanos())
+        var encoded = RequestCodec.encode(request, clock.nanos())
                 .setPartition(PartitionNames.encode(partition))
                 .setOrigin(origin.node().value())
                 .setOriginProcess(origin.process());
@@ -93,7 +99,7 @@ public final class RequestTransport implements ReplicaRefs {
     private void deliver(ReplicaRequest encoded) {
         var partition = PartitionNames.decode(encoded.getPartition());
         var origin = new Remote(this, new NodeId(encoded.getOrigin()), encoded.getOriginProcess());
-        var request = RequestCodec.decode(encoded, origin, replicas.clock().nanos());
+        var request = RequestCodec.decode(encoded, origin, clock.nanos());
         var running = replicas.get(partition);
         if (running != null) {
             running.actor().tell(request);

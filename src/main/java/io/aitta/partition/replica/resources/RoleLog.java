@@ -67,7 +67,7 @@ public final class RoleLog {
     @GuardedBy("this")
     private int quietTicks;
 
-    RoleLog() {
+    public RoleLog() {
         this(log::info);
     }
 

@@ -1,5 +1,2 @@
-/**
- * What the replicas of a node share: {@link io.aitta.partition.replica.resources.NodeResources}. This package knows no
- * replica.
- */
+/** The counters and the log of role changes, which the replicas of a node share. This package knows no replica. */
 package io.aitta.partition.replica.resources;

@@ -3,9 +3,11 @@ package io.aitta.partition.replica.retention;
 import static io.aitta.partition.replica.snapshot.SnapshotHistory.SMALL_LAG_BYTES;
 
 import io.aitta.common.PartitionId;
+import io.aitta.partition.replica.ClusterFacts;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.RetentionReport;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -17,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,43 +50,58 @@ public class BinlogRetention {
     private record Binlog(
             LocalReplica replica, Input.StoreFlushed flushed, List<Reader> readers, RetentionPlan.Log log) {}
 
-    private final LocalReplicas replicas;
+    private final NodeClock clock;
+    private final Supplier<ClusterFacts> cluster;
     private final LongSupplier budgetBytes;
     private final Duration keepAge;
     private final CatchUps catchUps;
 
+    private volatile RetentionReport lastReport = RetentionReport.getDefaultInstance();
+
     /** @param budgetBytes the disk space that the binlogs of all tables may take now; must not block */
-    public BinlogRetention(LocalReplicas replicas, LongSupplier budgetBytes, Duration keepAge) {
-        this.replicas = replicas;
+    public BinlogRetention(
+            LocalReplicas replicas,
+            NodeClock clock,
+            Supplier<ClusterFacts> cluster,
+            LongSupplier budgetBytes,
+            Duration keepAge) {
+        this.clock = clock;
+        this.cluster = cluster;
         this.budgetBytes = budgetBytes;
         this.keepAge = keepAge;
-        this.catchUps = new CatchUps(replicas);
+        this.catchUps = new CatchUps(replicas, clock);
+    }
+
+    /** How the binlogs used their disk budget at the last checkpoint; all zero before the first one. Any thread may call it. */
+    public RetentionReport lastReport() {
+        return lastReport;
     }
 
     /** Adjusts the write limits that let the receivers of snapshots catch up. Call it several times a second. */
     void reviewCatchUps() {
         if (catchUps.review(budgetBytes.getAsLong())) {
-            replicas.publish(replicas.retention().toBuilder()
+            var last = lastReport;
+            lastReport = last.toBuilder()
                     .clearCatchUps()
                     .addAllCatchUps(catchUps.reports())
-                    .build());
+                    .build();
         }
     }
 
     /** Whether other data has taken so much of the disk since the last checkpoint that the binlogs must shrink at once. */
     boolean mustShrink() {
-        var last = replicas.retention();
+        var last = lastReport;
         return budgetBytes.getAsLong() < Math.min(last.getBudgetBytes(), last.getRetainedBytes()) / 8 * 7;
     }
 
     /**
      * Decides how much each binlog retains after a flush of the store. Returns the given inputs with {@code trimTo} and
-     * {@code snapshotTo} filled in, and publishes {@link LocalReplicas#retention}. May block on the store.
+     * {@code snapshotTo} filled in, and publishes {@link #lastReport()}. May block on the store.
      */
     Map<LocalReplica, Input.StoreFlushed> plan(Map<LocalReplica, Input.StoreFlushed> flushed) {
         long budget = budgetBytes.getAsLong();
         catchUps.review(budget);
-        long now = replicas.clock().millis();
+        long now = clock.millis();
         var tables = new ArrayList<Binlog>();
         var inputs = new LinkedHashMap<LocalReplica, Input.StoreFlushed>();
         flushed.forEach((replica, input) -> {
@@ -97,7 +115,7 @@ public class BinlogRetention {
         });
         RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge, now);
         tables.forEach(binlog -> inputs.put(binlog.replica(), inputOf(binlog)));
-        replicas.publish(report(tables, budget));
+        lastReport = report(tables, budget);
         return inputs;
     }
 
@@ -107,7 +125,7 @@ public class BinlogRetention {
         replica.laggingPeers()
                 .forEach((node, index) -> readers.add(new Reader("the replica on node " + node, index.value())));
         long lastRunIndex = replica.store().applyState().getLastRunIndex();
-        long backupMillis = replicas.cluster().lastBackupMillis();
+        long backupMillis = cluster.get().lastBackupMillis();
         if (backupMillis > 0 && !replica.id().equals(PartitionId.META)) {
             history.indexBeforeTime(backupMillis)
                     .ifPresent(index ->
@@ -186,8 +204,7 @@ public class BinlogRetention {
                     lost.get(0),
                     budget >> 20);
         }
-        return report.setLostReaders(replicas.retention().getLostReaders() + lost.size())
-                .build();
+        return report.setLostReaders(lastReport.getLostReaders() + lost.size()).build();
     }
 
     private static String describe(Reader reader, Binlog binlog) {

@@ -7,6 +7,7 @@ import io.aitta.partition.replica.retention.CatchUpPolicy.Decision;
 import io.aitta.partition.replica.retention.CatchUpPolicy.Id;
 import io.aitta.partition.replica.retention.CatchUpPolicy.Receiver;
 import io.aitta.partition.replica.retention.CatchUpPolicy.State;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.CatchUpReport;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.History;
@@ -38,6 +39,7 @@ final class CatchUps {
     private record Event(Id id, long transfer, State state) {}
 
     private final LocalReplicas replicas;
+    private final NodeClock clock;
     private final CatchUpPolicy policy = new CatchUpPolicy();
 
     /** Each state is logged once for a transfer. */
@@ -45,8 +47,9 @@ final class CatchUps {
 
     private List<Decision> decisions = List.of();
 
-    CatchUps(LocalReplicas replicas) {
+    CatchUps(LocalReplicas replicas, NodeClock clock) {
         this.replicas = replicas;
+        this.clock = clock;
     }
 
     /** Decides again, and sets the write limits. Returns false if there were no receivers, and still are none. */
@@ -56,7 +59,7 @@ final class CatchUps {
         }
         var receivers = new ArrayList<Receiver>();
         replicas.all().forEach(replica -> addReceivers(replica, receivers));
-        long now = replicas.clock().nanos();
+        long now = clock.nanos();
         var limits = new HashMap<PartitionId, Long>();
         decisions.forEach(before -> limits.put(before.receiver().id().partition(), 0L));
         decisions = policy.decide(receivers, budgetBytes, now);

@@ -4,6 +4,7 @@ import com.google.common.collect.Maps;
 import io.aitta.common.HeapShare;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -13,6 +14,7 @@ import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +39,8 @@ public final class Checkpointer {
 
     private final Store store;
     private final LocalReplicas replicas;
+    private final NodeClock clock;
+    private final LongSupplier bytesApplied;
     private final BinlogRetention retention;
     private final Duration interval;
     private final long maxBytes;
@@ -47,13 +51,21 @@ public final class Checkpointer {
     private long dueAtBytes;
 
     private Checkpointer(
-            Store store, LocalReplicas replicas, BinlogRetention retention, Duration interval, long maxBytes) {
+            Store store,
+            LocalReplicas replicas,
+            NodeClock clock,
+            LongSupplier bytesApplied,
+            BinlogRetention retention,
+            Duration interval,
+            long maxBytes) {
         this.store = store;
         this.replicas = replicas;
+        this.clock = clock;
+        this.bytesApplied = bytesApplied;
         this.retention = retention;
         this.interval = interval;
         this.maxBytes = maxBytes;
-        this.dueAtNanos = replicas.clock().nanos() + interval.toNanos();
+        this.dueAtNanos = clock.nanos() + interval.toNanos();
         this.dueAtBytes = maxBytes;
     }
 
@@ -67,6 +79,8 @@ public final class Checkpointer {
             ActorSystem<?> system,
             Store store,
             LocalReplicas replicas,
+            NodeClock clock,
+            LongSupplier bytesApplied,
             BinlogRetention retention,
             Duration interval,
             long maxBytes) {
@@ -74,7 +88,8 @@ public final class Checkpointer {
                 .scheduleWithFixedDelay(
                         TICK,
                         TICK,
-                        new Checkpointer(store, replicas, retention, interval, maxBytes)::flushIfDue,
+                        new Checkpointer(store, replicas, clock, bytesApplied, retention, interval, maxBytes)
+                                ::flushIfDue,
                         system.dispatchers().lookup(DispatcherSelector.blocking()));
     }
 
@@ -84,8 +99,8 @@ public final class Checkpointer {
         } catch (RuntimeException failure) {
             LOG.error("The write limits for replicas that catch up could not be adjusted", failure);
         }
-        long bytes = replicas.resources().counters().bytesApplied().sum();
-        if (bytes < dueAtBytes && replicas.clock().nanos() - dueAtNanos < 0 && !retention.mustShrink()) {
+        long bytes = bytesApplied.getAsLong();
+        if (bytes < dueAtBytes && clock.nanos() - dueAtNanos < 0 && !retention.mustShrink()) {
             return;
         }
         try {
@@ -95,7 +110,7 @@ public final class Checkpointer {
             LOG.error("A checkpoint failed; the new entries of the binlogs are kept until one succeeds", failure);
         }
         dueAtBytes = bytes + maxBytes;
-        dueAtNanos = replicas.clock().nanos() + interval.toNanos();
+        dueAtNanos = clock.nanos() + interval.toNanos();
     }
 
     private void flush() {

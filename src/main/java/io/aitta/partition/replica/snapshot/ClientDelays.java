@@ -1,6 +1,7 @@
 package io.aitta.partition.replica.snapshot;
 
-import io.aitta.partition.replica.resources.NodeResources;
+import io.aitta.partition.replica.resources.ReplicaCounters;
+import io.aitta.partition.transport.NodeClock;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -19,7 +20,8 @@ public final class ClientDelays implements SpareBandwidth.Clients {
 
     private static final long SLOW_SCHEDULING_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-    private final NodeResources resources;
+    private final NodeClock clock;
+    private final ReplicaCounters counters;
     private final LongSupplier commitNanos;
     private final Executor replicaThreads;
 
@@ -30,8 +32,9 @@ public final class ClientDelays implements SpareBandwidth.Clients {
     private volatile long schedulingNanos;
 
     /** @param commitNanos how long the current group commit has been running; 0 if there is none */
-    public ClientDelays(NodeResources resources, LongSupplier commitNanos, Executor replicaThreads) {
-        this.resources = resources;
+    public ClientDelays(NodeClock clock, ReplicaCounters counters, LongSupplier commitNanos, Executor replicaThreads) {
+        this.clock = clock;
+        this.counters = counters;
         this.commitNanos = commitNanos;
         this.replicaThreads = replicaThreads;
     }
@@ -39,7 +42,6 @@ public final class ClientDelays implements SpareBandwidth.Clients {
     /** Applied entries count on secondaries too, because the clients of other nodes wait for them. */
     @Override
     public long work() {
-        var counters = resources.counters();
         return counters.readsServed().sum() + counters.bytesApplied().sum();
     }
 
@@ -48,8 +50,8 @@ public final class ClientDelays implements SpareBandwidth.Clients {
         long waitedNanos = schedulingNanos;
         if (waitedNanos != Long.MAX_VALUE) {
             schedulingNanos = Long.MAX_VALUE;
-            long submittedNanos = resources.clock().nanos();
-            replicaThreads.execute(() -> schedulingNanos = resources.clock().nanos() - submittedNanos);
+            long submittedNanos = clock.nanos();
+            replicaThreads.execute(() -> schedulingNanos = clock.nanos() - submittedNanos);
         }
         return waitedNanos > SLOW_SCHEDULING_NANOS || commitNanos.getAsLong() > SLOW_COMMIT_NANOS;
     }

@@ -4,12 +4,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.aitta.common.Backoff;
 import io.aitta.common.HeapPool;
-import io.aitta.common.HeapShare;
 import io.aitta.common.Invariant;
 import io.aitta.common.NodeId;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.flow.WritePacer;
-import io.aitta.partition.replica.resources.NodeResources;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Reply;
 import io.aitta.partition.transport.NodeClock;
@@ -112,13 +110,16 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
     public static Behavior<Command> create(
             NodeId source,
             SnapshotTarget target,
-            NodeResources resources,
+            NodeClock clock,
+            WritePacer pacer,
+            HeapPool memory,
             SnapshotTransport snapshots,
             SnapshotLimits limits,
             ReplicaMetrics metrics) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             try {
-                return new SnapshotFetcher(context, timers, source, target, resources, snapshots, limits, metrics);
+                return new SnapshotFetcher(
+                        context, timers, source, target, clock, pacer, memory, snapshots, limits, metrics);
             } catch (RuntimeException notBegun) {
                 // The actor failed to start and is not being watched yet, so release the permit here.
                 limits.endFetch();
@@ -132,7 +133,9 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
             TimerScheduler<Command> timers,
             NodeId source,
             SnapshotTarget target,
-            NodeResources resources,
+            NodeClock clock,
+            WritePacer pacer,
+            HeapPool memory,
             SnapshotTransport snapshots,
             SnapshotLimits limits,
             ReplicaMetrics metrics) {
@@ -141,13 +144,13 @@ public final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Comm
         context.setLoggerName(SnapshotFetcher.class);
         this.source = source;
         this.target = target;
-        this.clock = resources.clock();
-        this.pacer = resources.pacer();
+        this.clock = clock;
+        this.pacer = pacer;
         this.limits = limits;
         this.metrics = metrics;
         this.timers = timers;
         this.staging = target.store().stage();
-        this.heap = resources.heap().pool(HeapShare.SNAPSHOTS).newCharge();
+        this.heap = memory.newCharge();
         this.position = new Position.AfterRow(target.id(), null);
         var self = context.getSelf();
         this.transfer = snapshots.open(source, new SnapshotTransport.Receiver() {

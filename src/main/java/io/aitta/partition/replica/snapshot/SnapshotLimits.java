@@ -1,7 +1,6 @@
 package io.aitta.partition.replica.snapshot;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.aitta.config.Settings;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -11,28 +10,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the number, the bandwidth and the memory of the snapshots that a node sends and fetches, so that they do not
- * slow down clients. Sending, fetching and comparing replicas each have the full bandwidth. Configured in the section
- * {@code aitta.replica}. Thread-safe.
+ * slow down clients. Sending, fetching and comparing replicas each have the full bandwidth. Thread-safe.
  */
 public final class SnapshotLimits {
-    /** A value for the bandwidth limit: use the bandwidth that the clients leave spare. See {@link SpareBandwidth}. */
-    static final long AUTO = -1;
-
-    /** The minimum bandwidth. With less, the receiver would time out while it waits for a chunk. */
-    static final int MIN_BYTES_PER_SECOND = 1 << 20;
-
-    static final int MAX_SNAPSHOTS = 16;
 
     /**
      * How long no fetch begins after a fetch has run out of disk space. The primary offers the snapshot again at once,
      * so without a pause the disk would never recover.
      */
     static final Duration PAUSE_WITHOUT_SPACE = Duration.ofSeconds(30);
-
-    private static final int CHUNK_BYTES = 256 << 10;
-
-    /** The default of {@link #timeout()}. It exceeds the longest delay that the source's bandwidth limit can cause. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The maximum number of chunks in flight for one transfer. With full chunks, this fills a link of 10 Gbit/s at a
@@ -49,6 +35,8 @@ public final class SnapshotLimits {
     private final long bytesPerSecond;
     private final int chunkBytes;
     private final Duration timeout;
+    private final LongPredicate space;
+    private final SpareBandwidth spare;
     final Pace sending = new Pace();
     public final Pace fetching = new Pace();
     private final Pace comparing = new Pace();
@@ -56,62 +44,26 @@ public final class SnapshotLimits {
     /** The number of snapshots that are being sent. */
     final AtomicInteger outgoing = new AtomicInteger();
 
-    private volatile LongPredicate space = bytes -> true;
-    /** Estimates the bandwidth for {@link #AUTO}; null until {@link #yieldTo} is called. */
-    private volatile @Nullable SpareBandwidth spare;
     /** The time until which no fetch begins; null if {@link #pause} has never been called. */
     private volatile @Nullable Long pausedUntilNanos;
 
     /**
-     * @param maxSnapshots the maximum number of snapshots that the node sends at a time, and also of those that it
-     *     fetches; at least 1
-     * @param bytesPerSecond maximum bandwidth, or {@link #AUTO}; 0: no limit
+     * @param hasSpace whether snapshots may use this many bytes of the disk; called on the threads for bulk work
+     * @param clients the load that the bandwidth {@link SnapshotSettings#AUTO} adapts to
      */
-    public SnapshotLimits(int maxSnapshots, long bytesPerSecond) {
-        this(maxSnapshots, bytesPerSecond, CHUNK_BYTES, TIMEOUT);
-    }
-
-    /** For tests with little data and little time. */
-    public SnapshotLimits(int maxSnapshots, long bytesPerSecond, int chunkBytes, Duration timeout) {
-        this.maxSnapshots = maxSnapshots;
-        this.bytesPerSecond = bytesPerSecond;
-        this.chunkBytes = chunkBytes;
-        this.timeout = timeout;
+    public SnapshotLimits(SnapshotSettings settings, LongPredicate hasSpace, SpareBandwidth.Clients clients) {
+        this.maxSnapshots = settings.maxSnapshots();
+        this.bytesPerSecond = settings.bytesPerSecond();
+        this.chunkBytes = settings.chunkBytes();
+        this.timeout = settings.timeout();
+        this.space = hasSpace;
+        this.spare = new SpareBandwidth(clients);
         this.fetches = new Semaphore(maxSnapshots);
-    }
-
-    /** @throws io.aitta.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
-    public static SnapshotLimits read(Settings settings) {
-        var section = settings.section("aitta.replica");
-        long bytesPerSecond = section.string("snapshot-bandwidth").equals("auto")
-                ? AUTO
-                : section.bytes("snapshot-bandwidth", 0, Integer.MAX_VALUE);
-        section.require(
-                bytesPerSecond <= 0 || bytesPerSecond >= MIN_BYTES_PER_SECOND,
-                "snapshot-bandwidth",
-                "auto, 0 (no limit), or at least 1 MiB a second");
-        return new SnapshotLimits(section.integer("max-concurrent-snapshots", 1, MAX_SNAPSHOTS), bytesPerSecond);
-    }
-
-    /** @param hasSpace whether snapshots may use this many bytes of the disk; called on the threads for bulk work */
-    public void limitBy(LongPredicate hasSpace) {
-        space = hasSpace;
-    }
-
-    /**
-     * Sets the client load that the bandwidth {@link #AUTO} adapts to. Until this is called, {@link #AUTO} means no
-     * limit.
-     */
-    public void yieldTo(SpareBandwidth.Clients clients) {
-        spare = new SpareBandwidth(clients);
     }
 
     /** The current bandwidth limit; 0 if there is no limit. */
     private long bytesPerSecond(long nowNanos) {
-        if (bytesPerSecond != AUTO) {
-            return bytesPerSecond;
-        }
-        return spare == null ? 0 : spare.bytesPerSecond(nowNanos);
+        return bytesPerSecond == SnapshotSettings.AUTO ? spare.bytesPerSecond(nowNanos) : bytesPerSecond;
     }
 
     /** The approximate size of the rows in one message. A larger row is sent alone. */

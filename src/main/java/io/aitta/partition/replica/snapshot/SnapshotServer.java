@@ -2,10 +2,9 @@ package io.aitta.partition.replica.snapshot;
 
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.resources.NodeResources;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Entry;
@@ -174,27 +173,33 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private final Function<PartitionId, @Nullable SnapshotSource> replicas;
-    private final NodeResources resources;
+    private final NodeClock clock;
+    private final long heapBytes;
     private final SnapshotLimits limits;
     private final TimerScheduler<Command> timers;
     private final Map<Long, Transfer> open = new LinkedHashMap<>();
 
     /** @param replicas finds this node's replica of a partition; returns null if there is none */
     public static Behavior<Command> create(
-            Function<PartitionId, @Nullable SnapshotSource> replicas, NodeResources resources, SnapshotLimits limits) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new SnapshotServer(context, timers, replicas, resources, limits)));
+            Function<PartitionId, @Nullable SnapshotSource> replicas,
+            NodeClock clock,
+            long heapBytes,
+            SnapshotLimits limits) {
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new SnapshotServer(context, timers, replicas, clock, heapBytes, limits)));
     }
 
     private SnapshotServer(
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             Function<PartitionId, @Nullable SnapshotSource> replicas,
-            NodeResources resources,
+            NodeClock clock,
+            long heapBytes,
             SnapshotLimits limits) {
         super(context);
         this.replicas = replicas;
-        this.resources = resources;
+        this.clock = clock;
+        this.heapBytes = heapBytes;
         this.limits = limits;
         this.timers = timers;
     }
@@ -279,7 +284,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
      * then likely to be lost, because the usual cause of a new primary is that this node was cut off.
      */
     private boolean isAbandoned(Transfer transfer) {
-        long silentNanos = resources.clock().nanos() - transfer.activeNanos;
+        long silentNanos = clock.nanos() - transfer.activeNanos;
         return !transfer.replica.isPrimary() && silentNanos > limits.timeout().toNanos();
     }
 
@@ -289,7 +294,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private void keepOpen(Transfer transfer) {
-        transfer.activeNanos = resources.clock().nanos();
+        transfer.activeNanos = clock.nanos();
         timers.startSingleTimer(new Release(transfer.id), limits.resumeTimeout(transfer.sentBytes));
     }
 
@@ -353,7 +358,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private int maxWindow() {
-        return limits.maxWindow(resources.heap().limitBytes(HeapShare.SNAPSHOTS));
+        return limits.maxWindow(heapBytes);
     }
 
     private void readHistory(Transfer transfer, Pull pull, long after) {
@@ -394,7 +399,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         long windowBytes = (long) maxWindow() * limits.chunkBytes();
         transfer.excessBytes = Math.max(0, Math.min(windowBytes, transfer.excessBytes + bytes - limits.chunkBytes()));
         keepOpen(transfer);
-        long waitNanos = limits.sending.nanosAfter(bytes, resources.clock().nanos());
+        long waitNanos = limits.sending.nanosAfter(bytes, clock.nanos());
         if (waitNanos > 0) {
             timers.startSingleTimer(new Continue(transfer.id), Duration.ofNanos(waitNanos));
         }

@@ -72,7 +72,7 @@ public final class SnapshotTransport implements DataTransport.Listener {
     private final DataTransport network;
     private final ClusterHealth health;
     private final Consumer<SnapshotServer.Command> server;
-    /** The transfers that this node is receiving; at most {@link SnapshotLimits#MAX_SNAPSHOTS}. */
+    /** The transfers that this node is receiving; at most {@link SnapshotSettings#MAX_SNAPSHOTS}. */
     private final List<Transfer> transfers = new CopyOnWriteArrayList<>();
 
     private final AtomicLong lastCorrelation = new AtomicLong();

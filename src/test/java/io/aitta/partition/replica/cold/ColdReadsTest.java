@@ -22,12 +22,11 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.RedisReply;
-import io.aitta.storage.rocksdb.Planted;
+import io.aitta.storage.rocksdb.Store;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -49,18 +48,18 @@ class ColdReadsTest extends LiveGroup {
 
     private final Queue<Runnable> ioTasks = new ConcurrentLinkedQueue<>();
     private LiveNode node;
-    private ColdReads coldReads;
+    private ManualColdReads coldReads;
+
+    @Override
+    public ColdReads coldReads(Store store) {
+        coldReads = new ManualColdReads(store, ioTasks::add);
+        return coldReads;
+    }
 
     @BeforeEach
-    void startWithASlowDisk() {
+    void startNode() {
         start(new NodeId("n1"));
         node = nodes.get(0);
-        coldReads = new ColdReads(Planted.slowDisk(node.store), 128) {
-            @Override
-            public Executor executor(IoThreads.Priority priority) {
-                return ioTasks::add;
-            }
-        };
     }
 
     @Test
@@ -185,7 +184,7 @@ class ColdReadsTest extends LiveGroup {
         writes.forEach(write -> node.write(P, write));
         node.store.flush();
         node.write(P, Commands.write("set", "hot", 0));
-        node.replicas.resources().setColdReads(coldReads);
+        coldReads.slowDown();
     }
 
     private static List<String> keys(String prefix, int count) {

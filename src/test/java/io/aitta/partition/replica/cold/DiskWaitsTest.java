@@ -19,7 +19,6 @@ import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
-import io.aitta.partition.replica.snapshot.SnapshotLimits;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -30,10 +29,9 @@ import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.DiskReads;
-import io.aitta.storage.rocksdb.Planted;
+import io.aitta.storage.rocksdb.Store;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,7 +39,6 @@ import java.util.Locale;
 import java.util.Queue;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -96,31 +93,29 @@ class DiskWaitsTest extends LiveGroup {
     private final Queue<Runnable> ioTasks = new LinkedBlockingQueue<>();
     private LiveNode node;
     private DiskReads reads;
-    private ColdReads coldReads;
+    private ManualColdReads coldReads;
 
     /** The most blocks that one task of the I/O threads has read, one after the other. */
     private long longestTask;
 
     /** Nothing is evicted or flushed by itself, and no load runs out of time on a slow machine. */
     @Override
-    protected LiveNode node(String name, Path data) {
-        var sizes = new LiveNode.Sizes(128 << 20, 128 << 20, Duration.ofMinutes(1));
-        node = new LiveNode(name, data, assignments, null, new SnapshotLimits(4, 0), sizes);
-        nodes.add(node);
-        return node;
+    public LiveNode.Sizes sizes() {
+        return new LiveNode.Sizes(128 << 20, 128 << 20, Duration.ofMinutes(1));
+    }
+
+    @Override
+    public ColdReads coldReads(Store store) {
+        coldReads = new ManualColdReads(store, ioTasks::add);
+        return coldReads;
     }
 
     @BeforeEach
     void startWithASlowDisk() {
         start(new NodeId("n1"));
+        node = nodes.get(0);
         reads = new DiskReads(node.store);
-        coldReads = new ColdReads(Planted.slowDisk(node.store), 128) {
-            @Override
-            public Executor executor(IoThreads.Priority priority) {
-                return ioTasks::add;
-            }
-        };
-        node.replicas.resources().setColdReads(coldReads);
+        coldReads.slowDown();
     }
 
     @Test

@@ -27,6 +27,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -95,6 +96,7 @@ class ScanBetweenNodesTest {
         var requests = new RequestTransport(
                 port.connections.data(health, Runnable::run),
                 new LocalReplicas(),
+                new NodeClock(),
                 (partition, request) -> self.get().entity().tell(request));
         var node = new ReadingNode(id, PARTITION, placements, health, requests, kit);
         self.set(node);

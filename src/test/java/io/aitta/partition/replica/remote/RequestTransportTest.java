@@ -16,7 +16,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
 import io.aitta.kv.types.Value;
 import io.aitta.metrics.WriteStages;
-import io.aitta.partition.replica.FakeReplicas;
+import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.binlog.ChangeLog;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
@@ -69,7 +69,7 @@ class RequestTransportTest {
             network = new FakeTransport(id, process);
             network.network = (to, message) -> ends.get(to).network.receive(id, message);
             transport = new RequestTransport(
-                    network, FakeReplicas.node(new NodeClock(() -> 1, () -> nanos)), (partition, request) -> {
+                    network, new LocalReplicas(), new NodeClock(() -> 1, () -> nanos), (partition, request) -> {
                         assertThat(partition).isEqualTo(P);
                         requests.add((Replica.Request) request);
                     });

@@ -33,13 +33,21 @@ class HistoryLimitsTest extends LiveGroup {
     private LiveNode n1;
     private long budgetBytes = 1 << 30;
     private BinlogRetention retention;
+    private ClusterFacts cluster = ClusterFacts.UNKNOWN;
+    private volatile LongPredicate space = bytes -> true;
+
+    @Override
+    public boolean hasSpaceForSnapshot(long bytes) {
+        return space.test(bytes);
+    }
 
     /** Leaves one value in the store, and 12 MiB of history. */
     @BeforeEach
     void fill() {
         start(N1);
         n1 = nodes.get(0);
-        retention = new BinlogRetention(n1.replicas, () -> budgetBytes, Duration.ofDays(30));
+        retention = new BinlogRetention(
+                n1.replicas, n1.resources.clock(), () -> cluster, () -> budgetBytes, Duration.ofDays(30));
         for (int i = 0; i < 48; i++) {
             n1.write(P, "k", new byte[VALUE_BYTES]);
         }
@@ -48,13 +56,13 @@ class HistoryLimitsTest extends LiveGroup {
 
     @Test
     void theHistoryIsTrimmedAtOnceOnLowDiskSpaceEvenIfABackupNeedsIt() {
-        n1.replicas.publish(new ClusterFacts(Set.of(), 1));
+        cluster = new ClusterFacts(Set.of(), 1);
         budgetBytes = 14 * MIB;
         assertThat(retention.mustShrink()).isFalse();
         checkpoint();
-        assertThat(n1.replicas.retention().getNeededBytes()).isBetween(12L * MIB, 13L * MIB);
-        assertThat(n1.replicas.retention().getSlowestReader()).isEqualTo("the next incremental backup (partition p/0)");
-        assertThat(n1.replicas.retention().getRemovedMillis()).isZero();
+        assertThat(retention.lastReport().getNeededBytes()).isBetween(12L * MIB, 13L * MIB);
+        assertThat(retention.lastReport().getSlowestReader()).isEqualTo("the next incremental backup (partition p/0)");
+        assertThat(retention.lastReport().getRemovedMillis()).isZero();
 
         budgetBytes = 2 * MIB;
         assertThat(retention.mustShrink()).isTrue();
@@ -62,9 +70,9 @@ class HistoryLimitsTest extends LiveGroup {
         assertThat(retention.mustShrink()).isFalse();
         assertThat(binlogBytes(n1)).isBetween(MIB, 2 * MIB);
         checkpoint();
-        assertThat(n1.replicas.retention().getNeededBytes()).isZero();
-        assertThat(n1.replicas.retention().getLostReaders()).isOne();
-        assertThat(n1.replicas.retention().getRemovedMillis()).isPositive();
+        assertThat(retention.lastReport().getNeededBytes()).isZero();
+        assertThat(retention.lastReport().getLostReaders()).isOne();
+        assertThat(retention.lastReport().getRemovedMillis()).isPositive();
     }
 
     @Test
@@ -91,7 +99,7 @@ class HistoryLimitsTest extends LiveGroup {
 
     /** @param hasSpace called for each chunk that arrives */
     private void transferSnapshot(LiveNode n2, LongPredicate hasSpace) {
-        n2.replicaContext.tuning().snapshots().limitBy(hasSpace);
+        space = hasSpace;
         n1.await("the nodes know each other", () -> n1.health.isReachable(N2) && n2.health.isReachable(N1));
         assignments.give(P, N1, N2);
         n2.review();

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.LoopDisk;
+import io.aitta.common.HeapPool;
+import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.health.FakeHealth;
 import io.aitta.kv.Operations;
@@ -13,11 +15,13 @@ import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplica;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaLog;
 import io.aitta.partition.replica.ShellSnapshots;
+import io.aitta.partition.replica.flow.WritePacer;
 import io.aitta.partition.transport.FakeTransport;
+import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.SnapshotRequest;
 import io.aitta.proto.record.v1.SnapshotResponse;
 import io.aitta.storage.rocksdb.DiskMonitor;
@@ -50,11 +54,11 @@ class SnapshotFetcherTest {
 
     private final FakeTransport receiver = new FakeTransport(N1, 1);
     private final FakeTransport sender = new FakeTransport(N2, 2);
-    private final LocalReplicas replicasOfSender = new LocalReplicas();
+    private final NodeResources sendingNode = FakeReplicas.node();
     private final List<SnapshotRequest> requests = new CopyOnWriteArrayList<>();
     private RocksStore from;
     private RocksStore to;
-    private SnapshotLimits limits = new SnapshotLimits(1, 0);
+    private SnapshotLimits limits = new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null);
     private BooleanSupplier isReachable = () -> true;
 
     /** Gets each response with its number, from 1 on. It may change the response, and returns whether to deliver it. */
@@ -84,12 +88,19 @@ class SnapshotFetcherTest {
         // This store does not support snapshots.
         var store = new FakeReplicaStore();
         var local = FakeReplicas.create(
-                N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, new LocalReplicas());
+                N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store, FakeReplicas.node());
         var log = KIT.<ReplicaLog.Command>createTestProbe();
         var snapshots = SnapshotTransport.start(receiver, new FakeHealth(), command -> {});
         var target = FakeReplicas.target(local, log.getRef());
-        var fetch = KIT.spawn(
-                SnapshotFetcher.create(N2, target, local.resources(), snapshots, limits, ReplicaMetrics.none()));
+        var fetch = KIT.spawn(SnapshotFetcher.create(
+                N2,
+                target,
+                new NodeClock(),
+                new WritePacer(),
+                new HeapPool(HeapShare.SNAPSHOTS.bytes()),
+                snapshots,
+                limits,
+                ReplicaMetrics.none()));
         log.expectTerminated(fetch);
         assertThat(limits.beginFetch()).isTrue();
     }
@@ -114,7 +125,7 @@ class SnapshotFetcherTest {
 
     @Test
     void aFetchResumesAfterAResponseWasLostSilently() {
-        limits = new SnapshotLimits(1, 0, 256 << 10, Duration.ofSeconds(2));
+        limits = new SnapshotLimits(new SnapshotSettings(1, 0, 256 << 10, Duration.ofSeconds(2)), bytes -> true, null);
         network = (number, response) -> number != 20;
         assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
         assertThatItHasResumed();
@@ -175,7 +186,7 @@ class SnapshotFetcherTest {
                 var small = RocksStore.open(disk.path().resolve("store"), 8 << 20, 4 << 20);
                 var watch = new DiskMonitor(small, List.of(disk.path()), 1 << 20, 80 << 20, capacity -> {})) {
             write(1400, 1);
-            limits.limitBy(watch::hasSpaceForSnapshot);
+            limits = new SnapshotLimits(new SnapshotSettings(1, 0), watch::hasSpaceForSnapshot, null);
             assertThat(fetch(small).snapshot()).isEmpty();
             small.flush();
             assertThat(watch.trouble()).isEmpty();
@@ -207,19 +218,24 @@ class SnapshotFetcherTest {
 
     /** Copies {@link #P} to a store, and returns when the fetch has stopped. */
     private ReplicaLog.Fetched fetch(RocksStore target) {
-        replica(from, replicasOfSender);
-        var server = KIT.spawn(
-                SnapshotServer.create(replicasOfSender::get, replicasOfSender.resources(), new SnapshotLimits(1, 0)));
+        replica(from, sendingNode);
+        var server = KIT.spawn(SnapshotServer.create(
+                sendingNode.replicas()::get,
+                sendingNode.clock(),
+                HeapShare.SNAPSHOTS.bytes(),
+                new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null)));
         connect();
         SnapshotTransport.start(sender, new FakeHealth(), server::tell);
         var health = FakeHealth.where(node -> isReachable.getAsBoolean());
         assertThat(limits.beginFetch()).isTrue();
         var log = KIT.<ReplicaLog.Command>createTestProbe();
-        var local = replica(target, new LocalReplicas());
+        var local = replica(target, FakeReplicas.node());
         var fetch = KIT.spawn(SnapshotFetcher.create(
                 N2,
                 FakeReplicas.target(local, log.getRef()),
-                local.resources(),
+                new NodeClock(),
+                new WritePacer(),
+                new HeapPool(HeapShare.SNAPSHOTS.bytes()),
                 SnapshotTransport.start(receiver, health, command -> {}),
                 limits,
                 ReplicaMetrics.none()));
@@ -243,8 +259,8 @@ class SnapshotFetcherTest {
         };
     }
 
-    private static LocalReplica replica(RocksStore store, LocalReplicas replicas) {
+    private static LocalReplica replica(RocksStore store, NodeResources resources) {
         return FakeReplicas.add(
-                replicas, N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P));
+                resources, N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P));
     }
 }

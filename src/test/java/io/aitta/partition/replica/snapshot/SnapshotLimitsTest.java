@@ -6,7 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.config.ConfigException;
 import io.aitta.config.TestSettings;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.resources.ReplicaCounters;
+import io.aitta.partition.transport.NodeClock;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -16,7 +17,7 @@ class SnapshotLimitsTest {
 
     @Test
     void aTransferWaitsForEarlierChunksExceptForAShortBurst() {
-        var limits = new SnapshotLimits(4, 2 * MIB);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, 2 * MIB), bytes -> true, null);
         assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND / 2 - BURST_NANOS);
         assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND - BURST_NANOS);
         assertThat(limits.sending.nanosAfter(-MIB, -SECOND)).as("a refund").isEqualTo(SECOND / 2 - BURST_NANOS);
@@ -27,7 +28,7 @@ class SnapshotLimitsTest {
 
     @Test
     void theTransfersOfANodeShareItsHeap() {
-        var limits = new SnapshotLimits(4, 0);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
         limits.beginFetch();
         assertThat(limits.maxWindow(16 * MIB)).isEqualTo(64);
         limits.outgoing.addAndGet(3);
@@ -37,7 +38,7 @@ class SnapshotLimitsTest {
 
     @Test
     void aLargeTransferMayBeInterruptedForLonger() {
-        var limits = new SnapshotLimits(4, 0);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
         assertThat(limits.resumeTimeout(MIB)).hasSeconds(30);
         assertThat(limits.resumeTimeout(1000 * MIB)).hasSeconds(130);
         assertThat(limits.resumeTimeout(1L << 40)).hasMinutes(10);
@@ -45,18 +46,18 @@ class SnapshotLimitsTest {
 
     @Test
     void theDefaultBandwidthIsTheShareThatClientsLeaveUnused() {
-        var limits = SnapshotLimits.read(TestSettings.with(Map.of()));
-        var replicas = new LocalReplicas();
-        limits.yieldTo(new ClientDelays(replicas.resources(), () -> SECOND, Runnable::run));
+        var settings = SnapshotSettings.read(TestSettings.with(Map.of()));
+        var counters = new ReplicaCounters();
+        var limits = new SnapshotLimits(
+                settings, bytes -> true, new ClientDelays(new NodeClock(), counters, () -> SECOND, Runnable::run));
         assertThat(limits.sending.nanosAfter(1024 * MIB, 0)).isEqualTo(SECOND - BURST_NANOS);
-        replicas.resources().counters().readsServed().increment();
+        counters.readsServed().increment();
         assertThat(limits.sending.nanosAfter(1024 * MIB, SECOND)).isEqualTo(2 * SECOND - BURST_NANOS);
     }
 
     @Test
     void onAFullDiskOnlySmallAndNearlyCompleteFetchesContinue() {
-        var limits = new SnapshotLimits(4, 0);
-        limits.limitBy(bytes -> bytes <= 100 * MIB);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> bytes <= 100 * MIB, null);
         limits.beginFetch();
         assertThat(limits.mayContinue(60 * MIB, 1000 * MIB, 0))
                 .as("small so far")
@@ -79,7 +80,7 @@ class SnapshotLimitsTest {
 
     @Test
     void noTransferWaitsWithoutALimit() {
-        var limits = new SnapshotLimits(4, 0);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
         assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
         assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
         assertThat(limits.fetching.nanosAfter(MIB, 0)).isZero();
@@ -87,7 +88,7 @@ class SnapshotLimitsTest {
 
     @Test
     void concurrentFetchesAreLimited() {
-        var limits = new SnapshotLimits(1, 0);
+        var limits = new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null);
         assertThat(limits.beginFetch()).isTrue();
         assertThat(limits.beginFetch()).isFalse();
         limits.endFetch();
@@ -96,13 +97,13 @@ class SnapshotLimitsTest {
 
     @Test
     void aBandwidthTooSmallToBeOfUseIsRejected() {
-        assertThat(SnapshotLimits.read(TestSettings.with(Map.of())).maxSnapshots())
+        assertThat(SnapshotSettings.read(TestSettings.with(Map.of())).maxSnapshots())
                 .isEqualTo(4);
         assertThatThrownBy(() ->
-                        SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
+                        SnapshotSettings.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("snapshot-bandwidth")
                 .hasMessageContaining("at least 1 MiB");
-        SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "0")));
+        SnapshotSettings.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "0")));
     }
 }

@@ -7,11 +7,13 @@ import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Chunk;
 import io.aitta.partition.replica.snapshot.SnapshotServer.Position;
@@ -55,7 +57,8 @@ class SnapshotServerTest {
 
     private final TestProbe<Reply> receiver = KIT.createTestProbe();
     private final AtomicLong nanos = new AtomicLong();
-    private final LocalReplicas replicas = FakeReplicas.node(new NodeClock(System::currentTimeMillis, nanos::get));
+    private final NodeResources resources = FakeReplicas.node(new NodeClock(System::currentTimeMillis, nanos::get));
+    private final LocalReplicas replicas = resources.replicas();
     private long correlation;
     private RocksStore store;
     private ReplicaStore rows;
@@ -69,7 +72,7 @@ class SnapshotServerTest {
         FakeReplicas.register(
                 replicas,
                 FakeReplicas.create(
-                        N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
+                        N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, resources));
         var random = new Random(1);
         for (int i = 1; i <= 6; i++) {
             byte[] value = new byte[100_000];
@@ -77,7 +80,11 @@ class SnapshotServerTest {
             var set = Operations.set(ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null);
             Entries.apply(rows, 1, List.of(set));
         }
-        server = KIT.spawn(SnapshotServer.create(replicas::get, replicas.resources(), new SnapshotLimits(1, 0)));
+        server = KIT.spawn(SnapshotServer.create(
+                replicas::get,
+                resources.clock(),
+                HeapShare.SNAPSHOTS.bytes(),
+                new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null)));
     }
 
     @AfterEach
@@ -188,7 +195,10 @@ class SnapshotServerTest {
     void aRowThatIsLargerThanAChunkUsesUpTheFollowingRequests() {
         KIT.stop(server);
         server = KIT.spawn(SnapshotServer.create(
-                replicas::get, replicas.resources(), new SnapshotLimits(1, 0, 1_000, Duration.ofSeconds(5))));
+                replicas::get,
+                resources.clock(),
+                HeapShare.SNAPSHOTS.bytes(),
+                new SnapshotLimits(new SnapshotSettings(1, 0, 1_000, Duration.ofSeconds(5)), bytes -> true, null)));
         int bytes = ((Chunk) ask(1, null)).rows().rows().length;
         assertThat(bytes).isGreaterThan(3_000);
         for (int i = 1; i < bytes / 1_000; i++) {

@@ -5,8 +5,7 @@ import static io.aitta.partition.replica.snapshot.SpareBandwidth.MAX_BYTES_PER_S
 import static io.aitta.partition.replica.snapshot.SpareBandwidth.MIN_BYTES_PER_SECOND;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.partition.replica.FakeReplicas;
-import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.partition.replica.resources.ReplicaCounters;
 import io.aitta.partition.transport.NodeClock;
 import java.util.ArrayDeque;
 import java.util.Queue;
@@ -21,10 +20,11 @@ class SpareBandwidthTest {
     private boolean hasClients;
     private boolean hasIdleThread = true;
 
-    private final LocalReplicas replicas = FakeReplicas.node(new NodeClock(() -> now / 1_000_000, () -> now));
+    private final NodeClock clock = new NodeClock(() -> now / 1_000_000, () -> now);
+    private final ReplicaCounters counters = new ReplicaCounters();
     private final Queue<Runnable> probes = new ArrayDeque<>();
     private final SpareBandwidth spare =
-            new SpareBandwidth(new ClientDelays(replicas.resources(), () -> commitNanos, probes::add));
+            new SpareBandwidth(new ClientDelays(clock, counters, () -> commitNanos, probes::add));
 
     @Test
     void withoutClientsASlowDiskDoesNotLowerTheRate() {
@@ -60,7 +60,7 @@ class SpareBandwidthTest {
     private long rateAfterSeconds(int seconds) {
         long rate = 0;
         for (long end = now + seconds * SECOND; now < end; now += INTERVAL_NANOS) {
-            replicas.resources().counters().readsServed().add(hasClients ? 1 : 0);
+            counters.readsServed().add(hasClients ? 1 : 0);
             rate = spare.bytesPerSecond(now);
             while (hasIdleThread && !probes.isEmpty()) {
                 probes.remove().run();

@@ -1,0 +1,59 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.NodeId;
+
+/** Whether the replicas of this node may take part in their Raft groups. Thread-safe. */
+public final class Participation {
+    private final LocalReplicas replicas;
+
+    private volatile boolean suspended;
+    private volatile boolean fenced;
+    private volatile boolean isDiskRestored;
+
+    public Participation(LocalReplicas replicas) {
+        this.replicas = replicas;
+    }
+
+    /**
+     * Takes the replicas out of their groups: they send no messages, so they neither vote nor acknowledge entries, they
+     * accept no admin commands, and no further replica starts.
+     */
+    public void suspend() {
+        suspended = true;
+    }
+
+    public void resume() {
+        suspended = false;
+    }
+
+    public boolean isSuspended() {
+        return suspended;
+    }
+
+    /**
+     * Fences the replicas, because a failover may have replaced the cluster. They start and serve eventual reads, but
+     * send no messages and start no elections, not even as the only voter. Call it before any replica is a primary.
+     */
+    public void fence() {
+        fenced = true;
+    }
+
+    public void liftFence(NodeId self) {
+        fenced = false;
+        // Any input makes a replica set its election timer again.
+        replicas.all().forEach(replica -> replica.log().tell(new ReplicaLog.Reachability(self)));
+    }
+
+    public boolean isFenced() {
+        return fenced;
+    }
+
+    /** Whether a replica has found, since this process started, that the disk was restored to an earlier state. */
+    boolean isDiskRestored() {
+        return isDiskRestored;
+    }
+
+    void reportRestoredDisk() {
+        isDiskRestored = true;
+    }
+}

@@ -103,9 +103,9 @@ final class BackupSalvageCommand extends CliCommand {
         }
 
         @Override
-        public Reading read(Table table, ReadPartitionRequest request) {
+        public PartitionRead read(Table table, ReadPartitionRequest request) {
             var records = tables.read(table, request);
-            return new Reading() {
+            return new PartitionRead() {
                 @Override
                 public BackupRecord next(Duration timeout) {
                     return records.next();

@@ -49,7 +49,7 @@
       <resource>
         <directory>../src/main/proto</directory>
         <includes><include>aitta/v1/*.proto</include></includes>
-        <excludes><exclude>aitta/v1/http.proto</exclude></excludes>
+        <excludes><exclude>aitta/v1/http.proto</exclude><exclude>aitta/v1/load.proto</exclude></excludes>
       </resource>
     </resources>
     <plugins>
@@ -63,7 +63,7 @@
           <outputDirectory>${project.build.directory}/generated-sources/proto</outputDirectory>
           <sourceDirectories><directory>${project.basedir}/../src/main/proto</directory></sourceDirectories>
           <includes><include>aitta/v1/*.proto</include></includes>
-          <excludes><exclude>aitta/v1/http.proto</exclude></excludes>
+          <excludes><exclude>aitta/v1/http.proto</exclude><exclude>aitta/v1/load.proto</exclude></excludes>
           <binaryMavenPlugins>
             <binaryMavenPlugin>
               <groupId>io.grpc</groupId>

@@ -10,6 +10,7 @@ import io.aitta.proto.v1.LoadRequest;
 import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.testkit.AittaExtension;
+import io.aitta.transfer.ToolServices;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -34,8 +35,7 @@ public abstract class SingleNodeFixture {
     final void resetNode() {
         var tables = aitta.client().admin().listTables(ListTablesRequest.getDefaultInstance());
         for (var load : tables.getLoadsList()) {
-            aitta.client()
-                    .loads()
+            ToolServices.loads(aitta.client())
                     .cancelLoad(LoadRequest.newBuilder()
                             .setTable(load.getName())
                             .setGeneration(load.getCreatedEpoch())

@@ -2,7 +2,6 @@ package io.aitta.backup;
 
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
-import io.aitta.client.PartitionStream;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -15,6 +14,8 @@ import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.transfer.IndexDefinitions;
+import io.aitta.transfer.PartitionStream;
+import io.aitta.transfer.ToolServices;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -94,7 +95,7 @@ public interface BackupSource {
                 var scripts = new ArrayList<StoredScript>();
                 var page = ListScriptsResponse.getDefaultInstance();
                 while (!page.getDone()) {
-                    page = client.backup()
+                    page = ToolServices.backup(client)
                             .withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS)
                             .listScripts(ListScriptsRequest.newBuilder()
                                     .setCursor(page.getCursor())
@@ -129,7 +130,7 @@ public interface BackupSource {
 
             @Override
             public PartitionRead read(Table table, ReadPartitionRequest request) {
-                PartitionStream stream = client.readPartition(request);
+                PartitionStream stream = new PartitionStream(client, request);
                 return new PartitionRead() {
                     @Override
                     public BackupRecord next(Duration timeout) {

@@ -2,6 +2,8 @@ package io.aitta.client;
 
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import com.google.protobuf.Message;
+import io.aitta.client.transport.Transport;
+import io.aitta.proto.v1.BackupGrpc;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -14,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Adapts the generated blocking stubs of {@code Admin} and {@code Backup} to this client, so that their calls have routing, retries,
+ * Adapts the generated blocking stubs, such as that of {@code Admin}, to this client, so that their calls have routing, retries,
  * a deadline and {@link AittaException}s. Thread-safe.
  *
  * <p>{@code halfClose} sends the request and waits for the response on the calling thread. An {@link AittaException}
@@ -22,11 +24,15 @@ import java.util.function.Function;
  * {@link io.grpc.StatusRuntimeException}.
  */
 final class AdminChannel extends Channel {
+    private final Transport transport;
+    private final Router router;
     private final RetryingInvoker calls;
     private final Duration deadline;
 
     /** @param deadline the deadline of calls whose stub has none */
-    AdminChannel(RetryingInvoker calls, Duration deadline) {
+    AdminChannel(Transport transport, Router router, RetryingInvoker calls, Duration deadline) {
+        this.transport = transport;
+        this.router = router;
         this.calls = calls;
         this.deadline = deadline;
     }
@@ -38,9 +44,17 @@ final class AdminChannel extends Channel {
 
     @Override
     public <Q, R> ClientCall<Q, R> newCall(MethodDescriptor<Q, R> method, CallOptions options) {
-        if (method.getType() != MethodDescriptor.MethodType.UNARY) {
-            throw new UnsupportedOperationException("for streams, use AittaClient.watchTopology or readPartition");
+        if (method.getType() == MethodDescriptor.MethodType.UNARY) {
+            return unaryCall(method, options);
         }
+        if (method.getFullMethodName()
+                .equals(BackupGrpc.getReadPartitionMethod().getFullMethodName())) {
+            return new PartitionCall<>(transport, router, method);
+        }
+        throw new UnsupportedOperationException("to watch the topology, use AittaClient.watchTopology");
+    }
+
+    private <Q, R> ClientCall<Q, R> unaryCall(MethodDescriptor<Q, R> method, CallOptions options) {
         return new ClientCall<>() {
             @SuppressWarnings("NullAway.Init") // set by start
             private Listener<R> listener;

@@ -3,16 +3,11 @@ package io.aitta.client;
 import io.aitta.client.transport.Credentials;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
-import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.BackupPosition;
-import io.aitta.proto.v1.LoadsGrpc;
-import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Topology;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
@@ -113,7 +108,7 @@ public final class AittaClient implements AutoCloseable {
      * }</pre>
      */
     public AdminGrpc.AdminBlockingStub admin() {
-        return AdminGrpc.newBlockingStub(new AdminChannel(calls, deadline));
+        return AdminGrpc.newBlockingStub(new AdminChannel(transport, router, calls, deadline));
     }
 
     /**
@@ -138,38 +133,6 @@ public final class AittaClient implements AutoCloseable {
         });
         watch.start();
         return watch;
-    }
-
-    /**
-     * Reads one partition as of one log index, for a backup. Close the stream after use.
-     *
-     * @param after the end position of an earlier backup: only later changes are read; empty to read everything
-     */
-    public PartitionStream readPartition(String table, int partition, Optional<BackupPosition> after) {
-        var request = ReadPartitionRequest.newBuilder().setTable(table).setPartition(partition);
-        after.ifPresent(request::setAfter);
-        return readPartition(request.build());
-    }
-
-    /**
-     * Like {@link #readPartition(String, int, Optional)}, but takes a whole request, whose further fields allow reading
-     * a large partition in several streams.
-     */
-    public PartitionStream readPartition(ReadPartitionRequest request) {
-        return new PartitionStream(transport, router, request);
-    }
-
-    /**
-     * Returns a stub for the unary methods of the service {@code aitta.v1.Backup}. Deadlines, retries and errors work
-     * as for {@link #admin}.
-     */
-    public BackupGrpc.BackupBlockingStub backup() {
-        return BackupGrpc.newBlockingStub(new AdminChannel(calls, deadline));
-    }
-
-    /** The service with which {@code aitta} replaces whole tables, with the behavior of {@link #admin}. Not for applications. */
-    public LoadsGrpc.LoadsBlockingStub loads() {
-        return LoadsGrpc.newBlockingStub(new AdminChannel(calls, deadline));
     }
 
     /** Cancels all calls and watches; calls in flight fail. Idempotent, does not wait. */

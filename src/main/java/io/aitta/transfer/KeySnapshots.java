@@ -70,7 +70,7 @@ public final class KeySnapshots {
                 .setTable(table)
                 .setPartition(partitionOf(slot))
                 .setKey(key);
-        try (var stream = client.readPartition(request.build())) {
+        try (var stream = new PartitionStream(client, request.build())) {
             Supplier<BackupRecord> records = () -> {
                 checkStopped.run();
                 return stream.next(PartitionRows.SILENCE).orElseThrow();

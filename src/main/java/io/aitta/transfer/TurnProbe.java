@@ -20,7 +20,7 @@ public final class TurnProbe {
                     .setTable(table)
                     .setPartition(partition)
                     .setMaxBytes(1);
-            try (var stream = client.readPartition(request.build())) {
+            try (var stream = new PartitionStream(client, request.build())) {
                 var record = BackupRecord.getDefaultInstance();
                 while (!record.hasEnd()) {
                     record = stream.next(PartitionRows.SILENCE).orElseThrow();

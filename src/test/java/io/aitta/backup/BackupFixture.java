@@ -15,6 +15,7 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableLoad;
 import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.PartitionStream;
 import io.aitta.transfer.load.LoadTarget;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
@@ -218,7 +219,12 @@ public abstract class BackupFixture extends SingleNodeFixture {
     /** Returns all records of a full backup of a partition. */
     public static List<BackupRecord> records(String table, int partition) {
         var records = new ArrayList<BackupRecord>();
-        try (var stream = aitta.client().readPartition(table, partition, Optional.empty())) {
+        try (var stream = new PartitionStream(
+                aitta.client(),
+                ReadPartitionRequest.newBuilder()
+                        .setTable(table)
+                        .setPartition(partition)
+                        .build())) {
             do {
                 records.add(stream.next(TIMEOUT).orElseThrow());
             } while (!records.get(records.size() - 1).hasEnd());

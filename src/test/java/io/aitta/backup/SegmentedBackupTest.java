@@ -17,6 +17,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.transfer.PartitionStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -342,7 +343,7 @@ class SegmentedBackupTest extends BackupFixture {
     @ValueSource(strings = {"00", "0003", "000161", "000461"})
     void aCursorThatIsNotARowOfABackupIsRejected(String hex) {
         var request = ReadPartitionRequest.newBuilder().setTable("t").setCursor(ByteString.fromHex(hex));
-        try (var stream = aitta.client().readPartition(request.build())) {
+        try (var stream = new PartitionStream(aitta.client(), request.build())) {
             assertThatThrownBy(() -> stream.next(TIMEOUT))
                     .isInstanceOfSatisfying(AittaException.class, rejected -> assertThat(rejected.reason())
                             .isEqualTo(ErrorReason.BAD_CURSOR));

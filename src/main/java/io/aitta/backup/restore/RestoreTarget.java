@@ -20,6 +20,7 @@ import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.User;
 import io.aitta.transfer.IndexDefinitions;
+import io.aitta.transfer.ToolServices;
 import io.aitta.transfer.load.LoadTarget;
 import java.time.Duration;
 import java.util.List;
@@ -159,7 +160,7 @@ public interface RestoreTarget {
 
         @Override
         public void storeScript(StoredScript script) {
-            client.backup()
+            ToolServices.backup(client)
                     .withDeadlineAfter(LONG.toNanos(), TimeUnit.NANOSECONDS)
                     .storeScript(
                             StoreScriptRequest.newBuilder().setScript(script).build());

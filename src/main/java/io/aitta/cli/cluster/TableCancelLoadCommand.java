@@ -2,6 +2,7 @@ package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.proto.v1.LoadRequest;
+import io.aitta.transfer.ToolServices;
 import io.aitta.transfer.load.LoadTarget;
 import picocli.CommandLine.Command;
 
@@ -30,6 +31,6 @@ final class TableCancelLoadCommand extends AdminCliCommand.ForTable {
                 .build();
         return printChange(
                 "table " + table + ": the " + found.getLoad().getDescription() + " was cancelled",
-                client().loads().cancelLoad(request));
+                ToolServices.loads(client()).cancelLoad(request));
     }
 }

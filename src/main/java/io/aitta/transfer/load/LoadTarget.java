@@ -13,6 +13,7 @@ import io.aitta.proto.v1.LoadProgress;
 import io.aitta.proto.v1.LoadRequest;
 import io.aitta.proto.v1.LoadsGrpc;
 import io.aitta.proto.v1.TableLoad;
+import io.aitta.transfer.ToolServices;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
@@ -46,7 +47,7 @@ public interface LoadTarget {
         private static final Duration DEADLINE = Duration.ofSeconds(40);
 
         private LoadsGrpc.LoadsBlockingStub stub() {
-            return client.loads().withDeadlineAfter(DEADLINE.toNanos(), TimeUnit.NANOSECONDS);
+            return ToolServices.loads(client).withDeadlineAfter(DEADLINE.toNanos(), TimeUnit.NANOSECONDS);
         }
 
         @Override
@@ -62,7 +63,7 @@ public interface LoadTarget {
 
         @Override
         public DescribeLoadResponse describe(DescribeLoadRequest request) {
-            return client.loads().describeLoad(request);
+            return ToolServices.loads(client).describeLoad(request);
         }
 
         @Override

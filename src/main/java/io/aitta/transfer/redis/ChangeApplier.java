@@ -11,6 +11,7 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.proto.v1.Event;
 import io.aitta.transfer.BinlogCursor;
+import io.aitta.transfer.PartitionStream;
 import io.aitta.transfer.TableFollower;
 import io.aitta.transfer.redis.RedisExporter.Host;
 import java.io.IOException;
@@ -51,7 +52,7 @@ final class ChangeApplier implements TableFollower.Copy {
         var request = cursor.request(maxBytes).setUntilIndex(untilIndex).setWithCommands(true);
         var changes = new ArrayList<Event>();
         BinlogCursor.Outcome outcome;
-        try (var stream = table.client().readPartition(request.build())) {
+        try (var stream = new PartitionStream(table.client(), request.build())) {
             outcome = cursor.read(() -> progress.next(stream), events -> changes.addAll(events.getEventsList()));
         }
         if (!(outcome instanceof BinlogCursor.Advanced read)) {

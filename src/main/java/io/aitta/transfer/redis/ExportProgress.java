@@ -1,8 +1,8 @@
 package io.aitta.transfer.redis;
 
-import io.aitta.client.PartitionStream;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.transfer.PartitionRows;
+import io.aitta.transfer.PartitionStream;
 import io.aitta.transfer.redis.RedisExporter.Host;
 import io.aitta.transfer.redis.RedisExporter.Listener;
 import io.aitta.transfer.redis.RedisExporter.Result;

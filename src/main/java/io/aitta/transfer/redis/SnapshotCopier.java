@@ -5,7 +5,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Unavailable;
-import io.aitta.client.PartitionStream;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
@@ -17,6 +16,7 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.TurnNumber;
 import io.aitta.transfer.Checkpoint;
 import io.aitta.transfer.PartitionRows;
+import io.aitta.transfer.PartitionStream;
 import io.aitta.transfer.Pump;
 import java.io.Closeable;
 import java.io.IOException;
@@ -67,7 +67,8 @@ final class SnapshotCopier implements Closeable {
                         () -> new Unavailable(ErrorReason.WRONG_PARTITION, "the topology does not show a split yet"))
                 .getPartition();
         BackupEnd end;
-        try (var stream = table.client().readPartition(table.request(partition).build())) {
+        try (var stream =
+                new PartitionStream(table.client(), table.request(partition).build())) {
             end = receiveSnapshot(stream);
         }
         var next = copy.state().afterCopy(partition, end);
@@ -88,8 +89,9 @@ final class SnapshotCopier implements Closeable {
         var rejected = new HashMap<ByteString, String>();
         for (var some : Lists.partition(keys, KEYS_READ_AT_ONCE)) {
             var streams = some.stream()
-                    .map(key -> table.client()
-                            .readPartition(table.request(owners.partitionOf(key.toByteArray()))
+                    .map(key -> new PartitionStream(
+                            table.client(),
+                            table.request(owners.partitionOf(key.toByteArray()))
                                     .setKey(key)
                                     .build()))
                     .toList();

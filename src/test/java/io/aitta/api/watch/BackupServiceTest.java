@@ -27,6 +27,7 @@ import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.proto.v1.ValueType;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
+import io.aitta.transfer.PartitionStream;
 import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -41,6 +42,10 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class BackupServiceTest {
     private static final int PARTITION = 3;
+    private static final ReadPartitionRequest WHOLE = ReadPartitionRequest.newBuilder()
+            .setTable("default")
+            .setPartition(PARTITION)
+            .build();
 
     private final OpenServer open = new OpenServer();
     private final FakeScans scans = open.partitions.scans;
@@ -335,7 +340,7 @@ class BackupServiceTest {
         try (var client = AittaClient.builder()
                 .endpoints("127.0.0.1:" + open.server.address().getPort())
                 .build()) {
-            var stream = client.readPartition("default", PARTITION, Optional.empty());
+            var stream = new PartitionStream(client, WHOLE);
             assertThat(stream.next(Duration.ofSeconds(10)).orElseThrow().hasBegin())
                     .isTrue();
             Eventually.holds(() -> assertThat(scans.snapshots).hasSize(1));
@@ -351,7 +356,7 @@ class BackupServiceTest {
         try (var client = AittaClient.builder()
                 .endpoints("127.0.0.1:" + open.server.address().getPort())
                 .build()) {
-            try (var stream = client.readPartition("default", PARTITION, Optional.empty())) {
+            try (var stream = new PartitionStream(client, WHOLE)) {
                 var records = new ArrayList<BackupRecord>();
                 for (var next = stream.next(Duration.ofSeconds(10));
                         next.isPresent();
@@ -363,7 +368,7 @@ class BackupServiceTest {
             }
             scans.onScan = ask ->
                     ask.query().snapshot().isEmpty() ? null : new Rejection(ErrorReason.SCAN_EXPIRED, "too slow");
-            try (var stream = client.readPartition("default", PARTITION, Optional.empty())) {
+            try (var stream = new PartitionStream(client, WHOLE)) {
                 assertThatThrownBy(() -> {
                             while (stream.next(Duration.ofSeconds(10)).isPresent()) {
                                 // Read on: the stream must fail before its end.

@@ -21,6 +21,7 @@ import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoredScript;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.transfer.ToolServices;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -119,7 +120,7 @@ class BackupCommandTest extends SingleNodeFixture {
 
     @Test
     void invalidRequestsForScriptsAreRejected() {
-        var backup = aitta.client().backup().withDeadlineAfter(30, TimeUnit.SECONDS);
+        var backup = ToolServices.backup(aitta.client()).withDeadlineAfter(30, TimeUnit.SECONDS);
         assertThatThrownBy(() -> backup.listScripts(
                         ListScriptsRequest.newBuilder().setCursor("x").build()))
                 .hasMessageContaining("cursor");

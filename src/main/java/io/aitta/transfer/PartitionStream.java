@@ -1,17 +1,20 @@
-package io.aitta.client;
+package io.aitta.transfer;
 
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Unavailable;
-import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
+import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.KnownLength;
+import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.io.DataInputStream;
@@ -68,27 +71,27 @@ public final class PartitionStream implements AutoCloseable {
     }
 
     private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
-    private final Router router;
-    private final Endpoint node;
-    private final ClientCall<?, ?> stream;
+    private final ClientCall<ReadPartitionRequest, Received> stream;
     private boolean ended;
     private ByteString lastEncoded = ByteString.EMPTY;
 
-    PartitionStream(Transport transport, Router router, ReadPartitionRequest request) {
-        this.router = router;
-        this.node = router.pick(request.getTable(), request.getPartition());
-        this.stream = transport.open(node, METHOD, request, new Transport.StreamObserver<Received>() {
+    /** Sends the request. Close the stream after use. */
+    public PartitionStream(AittaClient client, ReadPartitionRequest request) {
+        var listener = new ClientCall.Listener<Received>() {
             @Override
-            public void next(Received record) {
-                router.stats().responded(node);
+            public void onMessage(Received record) {
                 arrivals.add(new Arrival(record, null));
             }
 
             @Override
-            public void ended(AittaException why) {
-                arrivals.add(new Arrival(null, why));
+            public void onClose(Status status, Metadata trailers) {
+                arrivals.add(new Arrival(null, AittaException.of(requireNonNull(status.getCause()))));
             }
-        });
+        };
+        stream = ToolServices.channel(client).newCall(METHOD, CallOptions.DEFAULT);
+        stream.start(listener, new Metadata());
+        stream.sendMessage(request);
+        stream.halfClose();
         stream.request(WINDOW);
     }
 
@@ -111,14 +114,13 @@ public final class PartitionStream implements AutoCloseable {
             throw new Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for a partition");
         }
         if (arrival == null) {
-            router.stats().failed(node);
-            throw new Unavailable(
-                    ErrorReason.DEADLINE_EXCEEDED, node + " sent nothing for " + timeout.toMillis() + " ms");
+            var silence = new Unavailable(
+                    ErrorReason.DEADLINE_EXCEEDED, stream + " sent nothing for " + timeout.toMillis() + " ms");
+            arrival = new Arrival(null, silence);
         }
         if (arrival.end() != null) {
-            if (!(arrival.end() instanceof AittaException.Rejected)) {
-                router.stats().failed(node);
-            }
+            // With the cause, so that the client avoids a node that has failed.
+            stream.cancel("the stream has failed", arrival.end());
             // Put the error back, so that later calls of this method throw it too.
             arrivals.add(arrival);
             throw arrival.end();

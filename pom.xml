@@ -480,6 +480,23 @@
               <outputDirectory>${project.build.directory}/lib</outputDirectory>
             </configuration>
           </execution>
+          <execution>
+            <!-- For the test kit's forked nodes: see NodeClassPath. After 'package', which fills target/lib and is all that the launcher needs. -->
+            <id>node</id>
+            <phase>pre-integration-test</phase>
+            <goals><goal>jar</goal></goals>
+            <configuration>
+              <classifier>node</classifier>
+              <classesDirectory>${project.build.directory}</classesDirectory>
+              <includes>
+                <include>aitta-${project.version}.jar</include>
+                <include>lib/*.jar</include>
+                <include>distribution/NOTICE</include>
+              </includes>
+              <outputDirectory>${project.build.directory}/testkit</outputDirectory>
+              <archive><compress>false</compress><addMavenDescriptor>false</addMavenDescriptor></archive>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <plugin>

@@ -106,10 +106,10 @@ public final class ApiException extends RuntimeException {
     }
 
     private static ApiException of(ErrorReason reason, Optional<String> field, String message) {
-        var options = reason.getValueDescriptor().getOptions();
-        int retryMillis = options.getExtension(ErrorsProto.retryMillis);
+        var value = reason.getValueDescriptor();
+        int retryMillis = ProtoOptions.get(value, ErrorsProto.retryMillis);
         return new ApiException(
-                options.getExtension(ErrorsProto.statusCode), reason, message, field, retryMillis, Map.of());
+                ProtoOptions.get(value, ErrorsProto.statusCode), reason, message, field, retryMillis, Map.of());
     }
 
     /**

@@ -39,7 +39,7 @@ public final class RequestRecorder {
         boolean isOurs = method.getFile().getPackage().startsWith("aitta.");
         String name = isOurs ? method.getName() : method.getService().getName() + method.getName();
         Kind kind =
-                switch (method.getOptions().getExtension(OptionsProto.access).getRole()) {
+                switch (ProtoOptions.get(method, OptionsProto.access).getRole()) {
                     case ROLE_READ_ONLY -> Kind.READ;
                     case ROLE_READ_WRITE -> Kind.WRITE;
                     default -> Kind.OTHER;

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.opentest4j.TestAbortedException;
 
 /**
- * A JUnit 5 extension that gives tests a real Aitta: one node, or a cluster whose nodes the test can kill, restart and
+ * An extension for JUnit 5 and 6 that gives tests a real Aitta: one node, or a cluster whose nodes the test can kill, restart and
  * cut off. The nodes run in the test's JVM or in JVMs of their own, listen on free loopback ports, and keep their data in
  * a temporary directory.
  *
@@ -126,7 +126,8 @@ public final class AittaExtension
 
     /**
      * Like {@link #inProcessCluster}, but each node has a JVM of its own. That takes several times the CPU time, and is
-     * needed to {@linkplain TestNode#pause() pause} a node or to limit its heap.
+     * needed to {@linkplain TestNode#pause() pause} a node or to limit its heap. If the test also depends on
+     * {@code io.aitta:aitta} with the classifier {@code node}, the nodes use their own libraries instead of the test's.
      */
     public static AittaExtension cluster(int nodes) {
         return cluster(nodes, Optional.of(TestNode.DEFAULT_JVM_OPTIONS));

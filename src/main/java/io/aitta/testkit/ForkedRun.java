@@ -16,13 +16,13 @@ final class ForkedRun implements NodeRun {
     private final CompletableFuture<Integer> exit;
     private volatile boolean isPaused;
 
-    /** @param jvmOptions may replace the test's class path with {@code -cp} */
+    /** @param jvmOptions may replace the {@link NodeClassPath} with {@code -cp} */
     ForkedRun(List<String> jvmOptions, Map<String, String> settings, Path logFile) {
         var words = new ArrayList<String>();
         words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         // As in the launcher: a small common pool would start a thread for every stage of a CompletableFuture.
         words.add("-Djava.util.concurrent.ForkJoinPool.common.parallelism=4");
-        words.addAll(List.of("-cp", System.getProperty("java.class.path")));
+        words.addAll(List.of("-cp", NodeClassPath.get()));
         words.addAll(jvmOptions);
         var overrides = new ArrayList<String>();
         // The command takes only Aitta's own settings. Those of Pekko are system properties.

@@ -27,6 +27,7 @@ final class EmptyProject implements AutoCloseable {
               <groupId>com.example</groupId>
               <artifactId>hello</artifactId>
               <version>1</version>
+              %s
               <properties>
                 <maven.compiler.release>17</maven.compiler.release>
                 <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -46,6 +47,11 @@ final class EmptyProject implements AutoCloseable {
 
     /** @param dependencies elements of a POM */
     EmptyProject(Path dir, String dependencies) throws IOException {
+        this(dir, "", dependencies);
+    }
+
+    /** @param parent that element of a POM */
+    EmptyProject(Path dir, String parent, String dependencies) throws IOException {
         this.dir = dir;
         var plugins = new StringBuilder();
         for (String plugin : PLUGINS) {
@@ -53,7 +59,7 @@ final class EmptyProject implements AutoCloseable {
             plugins.append("<plugin>" + id + "<version>" + found(id + "\\s*<version>([^<]+)<", AITTA_POM)
                     + "</version></plugin>");
         }
-        write("pom.xml", POM.formatted(dependencies, plugins));
+        write("pom.xml", POM.formatted(parent, dependencies, plugins));
         // Surefire and Failsafe set this property.
         Path real = Path.of(System.getProperty("localRepository", System.getProperty("user.home") + "/.m2/repository"));
         repository = Files.createDirectory(dir.resolve("repository"));

@@ -18,8 +18,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -48,6 +50,9 @@ class ExamplesIT {
 
     /** The interpreter that sees Debian's python3-celery. */
     private static final String DEBIAN_PYTHON = "/usr/bin/python3";
+
+    /** The projects that {@link #installedByNpm} has installed in this run. */
+    private static final Set<Path> INSTALLED = new HashSet<>();
 
     @TempDir
     static Path dir;
@@ -304,10 +309,14 @@ class ExamplesIT {
     // ---- installing and running ----------------------------------------------------------------------------------
 
     private static Path installedByNpm(Path source) throws IOException {
+        if (INSTALLED.contains(source)) {
+            return HOME.resolve(source);
+        }
         needs("node", "--version");
         needs("npm", "--version");
         var copy = copy(source);
         install("npm", "--prefix", copy.toString(), "ci", "--no-audit", "--no-fund", "--fetch-retries=1");
+        INSTALLED.add(source);
         return copy;
     }
 

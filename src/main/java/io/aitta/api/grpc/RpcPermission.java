@@ -4,6 +4,7 @@ import com.google.api.AnnotationsProto;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
+import io.aitta.api.ProtoOptions;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.ExecuteRequest;
@@ -23,12 +24,11 @@ final class RpcPermission {
     private final @Nullable FieldDescriptor table;
 
     RpcPermission(MethodDescriptor method) {
-        var options = method.getOptions();
-        var access = options.getExtension(OptionsProto.access);
+        var access = ProtoOptions.get(method, OptionsProto.access);
         this.name = method.getService().getName() + "/" + method.getName();
         // Load balancers call the standard health service without a token. Its .proto file does not have our options.
         this.isOpen = method.getFile().equals(HealthProto.getDescriptor());
-        this.isMutation = !options.getExtension(AnnotationsProto.http).hasGet() && !access.getUnaudited();
+        this.isMutation = !ProtoOptions.get(method, AnnotationsProto.http).hasGet() && !access.getUnaudited();
         this.role = access.getRole() == Access.Role.ROLE_UNSPECIFIED ? Access.Role.ROLE_ADMIN : access.getRole();
         this.table = method.getInputType().findFieldByName(access.getTable());
         if (table == null && !access.getTable().isEmpty()) {

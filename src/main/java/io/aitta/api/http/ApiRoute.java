@@ -8,6 +8,7 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
+import io.aitta.api.ProtoOptions;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
@@ -80,14 +81,14 @@ public record ApiRoute(
     /** The methods of a service that have the option {@code google.api.http}, in the order of the .proto file. */
     public static List<ApiRoute> of(ServiceDescriptor service, Calls calls) {
         return service.getMethods().stream()
-                .filter(method -> method.getOptions().hasExtension(AnnotationsProto.http))
+                .filter(method -> ProtoOptions.has(method, AnnotationsProto.http))
                 .map(method -> of(method, calls))
                 .toList();
     }
 
     private static ApiRoute of(MethodDescriptor rpc, Calls calls) {
-        var http = rpc.getOptions().getExtension(AnnotationsProto.http);
-        var access = rpc.getOptions().getExtension(OptionsProto.access);
+        var http = ProtoOptions.get(rpc, AnnotationsProto.http);
+        var access = ProtoOptions.get(rpc, OptionsProto.access);
         var method = Method.valueOf(http.getPatternCase().name());
         String path =
                 switch (method) {
@@ -121,7 +122,7 @@ public record ApiRoute(
 
     /** One human-readable sentence that says what the operation does. */
     String summary() {
-        return rpc.getOptions().getExtension(OptionsProto.summary);
+        return ProtoOptions.get(rpc, OptionsProto.summary);
     }
 
     public Descriptor request() {

@@ -21,6 +21,10 @@ public final class LibraryVersions {
     private static final Logger log = LoggerFactory.getLogger(LibraryVersions.class);
     private static final String BUILT_FOR = "io/aitta/internals/built-for.properties";
     private static final String UNKNOWN = "unknown";
+    private static final String H2 = "H2 (com.h2database:h2)";
+    private static final String ADVICE_FOR_TESTS =
+            "A test can instead use AittaExtension.cluster(n), and also depend on"
+                    + " io.aitta:aitta with the classifier 'node'. Its nodes then have their own libraries.";
 
     /** @param name the library's name for the user, with its Maven artifacts */
     record Library(String name, String builtFor, String found) {
@@ -30,7 +34,8 @@ public final class LibraryVersions {
                 return Optional.empty();
             }
             return Optional.of(difference() + " Aitta uses internals of this library, which may differ in that release."
-                    + " Set the version to " + builtFor + " in your build's dependency management.");
+                    + " Set the version to " + builtFor + " in your build's dependency management."
+                    + (name.equals(H2) ? adviceForSpring("h2", builtFor) : ""));
         }
 
         /** What the user should know about a library that has no {@link #problem}. */
@@ -70,7 +75,24 @@ public final class LibraryVersions {
             library.problem()
                     .ifPresentOrElse(problems::add, () -> library.warning().ifPresent(log::warn));
         }
-        return problems.isEmpty() ? Optional.empty() : Optional.of(String.join("\n", problems));
+        nettyProblem(LibraryVersions.class.getClassLoader()).ifPresent(problems::add);
+        return problems.isEmpty()
+                ? Optional.empty()
+                : Optional.of(String.join("\n", problems) + "\n" + ADVICE_FOR_TESTS);
+    }
+
+    /** A node uses only Netty's public API, but that of release 4.2. */
+    static Optional<String> nettyProblem(ClassLoader classPath) {
+        if (classPath.getResource("io/netty/channel/IoEventLoop.class") != null) {
+            return Optional.empty();
+        }
+        String builtFor = read(BUILT_FOR, "netty");
+        return Optional.of("The class path has no Netty 4.2. Import io.netty:netty-bom " + builtFor
+                + " first in your build's dependency management." + adviceForSpring("netty", builtFor));
+    }
+
+    private static String adviceForSpring(String library, String version) {
+        return " With Spring Boot's parent POM, set the property " + library + ".version=" + version + ".";
     }
 
     /** Does not use the jars' manifests, because an application that is packaged as one jar loses them. */
@@ -89,7 +111,7 @@ public final class LibraryVersions {
                         read(BUILT_FOR, "pekko-grpc"),
                         read("pekko-grpc-version.conf", "pekko.grpc.version")),
                 // VERSION is not a compile-time constant, so it is read from the H2 that is running.
-                new Library("H2 (com.h2database:h2)", read(BUILT_FOR, "h2"), Constants.VERSION));
+                new Library(H2, read(BUILT_FOR, "h2"), Constants.VERSION));
     }
 
     private static String read(String resource, String key) {

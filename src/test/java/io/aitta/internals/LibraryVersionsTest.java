@@ -36,4 +36,11 @@ class LibraryVersionsTest {
         assertThat(library.problem()).isEmpty();
         assertThat(library.warning().orElseThrow()).contains("cannot be compared");
     }
+
+    @Test
+    void aClassPathWithoutTheRightNettyIsExplained() {
+        assertThat(LibraryVersions.nettyProblem(ClassLoader.getPlatformClassLoader())
+                        .orElseThrow())
+                .contains("io.netty:netty-bom 4.2.", "netty.version=4.2.");
+    }
 }

@@ -9,9 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.aitta.Await;
 import io.aitta.api.FakeTopology;
-import io.aitta.api.redis.server.RedisServer;
 import io.aitta.api.redis.socket.ClientSocket;
-import io.aitta.config.ConfigException;
 import io.aitta.security.AuditLog;
 import io.aitta.security.Authorizer;
 import io.aitta.security.PortSecurity;
@@ -73,13 +71,6 @@ class SocketsTest {
         if (open != null) {
             open.close();
         }
-    }
-
-    @Test
-    void aClassPathWithoutTheRightNettyIsExplained() {
-        assertThatThrownBy(() -> RedisServer.requireNetty(ClassLoader.getPlatformClassLoader()))
-                .isInstanceOf(ConfigException.class)
-                .hasMessageContaining("io.netty:netty-bom");
     }
 
     /** A node has at most 16 loops, so each loop gets a command that blocks its thread, and a bystander. */

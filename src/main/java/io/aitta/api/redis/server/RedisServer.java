@@ -63,9 +63,6 @@ public final class RedisServer {
     /** The longest wait for disconnected clients at shutdown. A connection takes long only if it runs a slow command. */
     private static final Duration DISCONNECT_TIMEOUT = Duration.ofSeconds(2);
 
-    private static final String OLD_NETTY = "the Redis port needs a newer Netty than the class path has;"
-            + " import io.netty:netty-bom 4.2 in your build, or set aitta.redis.enabled = off";
-
     private enum Port {
         REDIS("--redis-port"),
         EXTERNAL_REDIS("aitta.redis.external-listener"),
@@ -105,7 +102,6 @@ public final class RedisServer {
             SentinelSettings sentinel,
             PortSecurity protection,
             NodeServices node) {
-        requireNetty(RedisServer.class.getClassLoader());
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
@@ -161,15 +157,6 @@ public final class RedisServer {
                 .thenCompose(
                         bound -> forSentinel.bind(Port.EXTERNAL_SENTINEL, sentinel.externalListener(), true, bindings))
                 .thenApply(bound -> new RedisServer(bindings, sockets, clients));
-    }
-
-    /** The port needs Netty 4.2, but an application that embeds a node may have chosen 4.1. */
-    public static void requireNetty(ClassLoader classPath) {
-        try {
-            Class.forName("io.netty.channel.IoEventLoop", false, classPath);
-        } catch (ClassNotFoundException tooOld) {
-            throw new ConfigException(OLD_NETTY, tooOld);
-        }
     }
 
     /**

@@ -118,7 +118,7 @@ public abstract class BackupFixture extends SingleNodeFixture {
         }
 
         @Override
-        public Reading read(Table table, ReadPartitionRequest request) {
+        public PartitionRead read(Table table, ReadPartitionRequest request) {
             int partition = request.getPartition();
             // A request for a single row only looks for the end of the log.
             if (request.hasAfter() || request.getMaxBytes() != 1) {
@@ -128,7 +128,7 @@ public abstract class BackupFixture extends SingleNodeFixture {
             boolean isTrimmed = hasTrimmedChanges || table.getName().equals(trimmedTable);
             var reading = node.read(
                     table, isTrimmed ? request.toBuilder().clearAfter().build() : request);
-            return new Reading() {
+            return new PartitionRead() {
                 private int number;
 
                 @Override

@@ -180,7 +180,7 @@ class BackupCommandTest extends SingleNodeFixture {
         }
 
         @Override
-        public Reading read(Table table, ReadPartitionRequest request) {
+        public PartitionRead read(Table table, ReadPartitionRequest request) {
             return real.read(table, request);
         }
     }

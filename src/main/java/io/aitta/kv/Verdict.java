@@ -14,8 +14,11 @@ public sealed interface Verdict permits Verdict.Answered, Delayed {
     record Answered(byte[] outcome, byte[] logged) implements Verdict {
         private static final byte[] IN_OWN_SESSION = {};
 
+        /** The reason that a retry of an {@link #unlogged} read gets. No other outcome has it. It is in binlogs, so it must not change. */
+        public static final ErrorReason RESPONSE_NOT_KEPT = ErrorReason.NO_PRIMARY;
+
         private static final byte[] NOT_KEPT = Rejected.outcome(
-                        ErrorReason.NO_PRIMARY, "the response of the table's coordinator was lost; try the read again")
+                        RESPONSE_NOT_KEPT, "the response of the table's coordinator was lost; try the read again")
                 .toByteArray();
 
         /**

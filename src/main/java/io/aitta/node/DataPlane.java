@@ -7,7 +7,6 @@ import io.aitta.partition.replica.LogWiring;
 import io.aitta.partition.replica.RaftTransport;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaWiring;
-import io.aitta.partition.replica.host.CriticalActors;
 import io.aitta.partition.replica.host.ExpirySweeper;
 import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.host.ReplicaHost;
@@ -23,7 +22,6 @@ import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeRpcClient;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.DispatcherSelector;
-import org.apache.pekko.actor.typed.Props;
 
 /**
  * The part of a node that stores and replicates data: the replicas, the router and the transports that lead to them, and
@@ -58,9 +56,7 @@ public record DataPlane(
                 system,
                 services.searches());
         var router = newRouter(environment, services, requests, bulkReads, calls);
-        var onReplicaThreads = Props.empty().withDispatcherFromConfig(Replica.DISPATCHER);
-        var responses = CriticalActors.start(system, router.behavior(), "partition-router", onReplicaThreads);
-        requests.start(router.setResponseHandler(responses), router::connectionLost);
+        requests.start(router.responses(), router::connectionLost);
         var pubSub = PubSub.start(system, data, health, Replica.BULK_DISPATCHER, clock, placements::isGone);
         var snapshotLimits = snapshotLimits(environment, options.snapshots());
         var snapshots = startSnapshots(environment, snapshotLimits);
@@ -111,6 +107,7 @@ public record DataPlane(
                 requests,
                 bulkReads,
                 calls,
+                environment.system(),
                 environment.disk().store().workMemory(),
                 services.onLaneBug());
     }

@@ -191,11 +191,11 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     }
 
     @Override
-    public Reading read(Table table, ReadPartitionRequest request) {
+    public PartitionRead read(Table table, ReadPartitionRequest request) {
         var response = node.read(requests.apply(request)).iterator();
         // A full backup would retry in real time.
         boolean breaks = Thread.currentThread().getName().startsWith("aitta-backup-poll") && timesOut.test(request);
-        return new Reading() {
+        return new PartitionRead() {
             private boolean hasBegun;
 
             @Override

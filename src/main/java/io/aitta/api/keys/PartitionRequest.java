@@ -157,7 +157,7 @@ public sealed interface PartitionRequest<R extends Message> {
                     .setOmitsBytes(omitsBytes)
                     .build();
             return target.read(
-                    at -> partitions.get(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),
+                    at -> partitions.getFirst(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),
                     (header, found) -> toResponse.apply(header, found.value(0)),
                     call.deadlineNanos());
         }

@@ -15,6 +15,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Verdict;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -170,9 +171,9 @@ public final class Fragment {
         return DividedRead.of(requireNonNull(read), table.slots());
     }
 
-    /** See {@link io.aitta.kv.Verdict.Answered#unlogged}. */
+    /** See {@link Verdict.Answered#unlogged}. */
     boolean hasLostReply() {
-        return outcome != null && outcome.getRejected().getReason() == ErrorReason.NO_PRIMARY;
+        return outcome != null && outcome.getRejected().getReason() == Verdict.Answered.RESPONSE_NOT_KEPT;
     }
 
     /** Makes a read pending again, so that it is repeated. */

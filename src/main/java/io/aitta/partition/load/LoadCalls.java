@@ -15,11 +15,11 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.LoadState;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.record.v1.RunResponse;
 import io.aitta.proto.record.v1.Seal;
 import io.aitta.proto.record.v1.Sealed;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.LoadProgress;
 import io.aitta.topology.PartitionInfo;
 import java.util.List;
@@ -62,7 +62,7 @@ record LoadCalls(PartitionAccess partitions, long deadlineNanos) {
         if (reply instanceof Rejection rejection) {
             throw new LoadFailure(rejection);
         } else if (reply instanceof WriteReply.Unknown unknown) {
-            throw new LoadFailure(ErrorReason.NO_PRIMARY, unknown.message());
+            throw new LoadFailure(new Rejection(RejectionCause.RESPONSE_LOST, unknown.message()));
         }
         var outcome = ((WriteReply.Done) reply).decode();
         if (outcome.hasRejected()) {

@@ -9,9 +9,10 @@ import io.aitta.kv.LockWaits;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.kv.rows.DecodedEntry;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.transport.DiskSpaceTracker;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.Split;
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -257,7 +258,9 @@ class PartitionProposer implements Proposer {
         polls.values().removeIf(poll -> {
             boolean ends = which.test(poll);
             if (ends) {
-                poll.write().reject(ErrorReason.NO_PRIMARY, "the primary has forgotten the waiters");
+                poll.write()
+                        .reject(new Rejection(
+                                RejectionCause.WAITERS_FORGOTTEN, "the primary has forgotten the waiters"));
             }
             return ends;
         });

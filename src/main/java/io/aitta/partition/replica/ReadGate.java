@@ -24,6 +24,7 @@ import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
@@ -381,7 +382,7 @@ public final class ReadGate {
     /** The rejection of a read when the store fails, for example because a block is corrupt. */
     public Rejection unreadable(RuntimeException failure) {
         return new Rejection(
-                ErrorReason.NO_PRIMARY,
+                RejectionCause.STORE_UNREADABLE,
                 "the replica of " + id + " on " + self + " could not be read: " + failure.getMessage());
     }
 

@@ -13,7 +13,9 @@ import io.aitta.partition.replica.cold.IoThreads;
 import io.aitta.partition.replica.cold.LoadTime;
 import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.SealLevel;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
@@ -212,7 +214,7 @@ final class ReadQueue {
                 read.query() instanceof Query.Keys keys && keys.gets().size() > 1;
         boolean isLate = read.isLate(nowNanos) || isShared && nowNanos - read.sinceNanos() >= SHARED_LOCK_WAIT_NANOS;
         if (isLate) {
-            read.reject(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
+            read.reject(new Rejection(RejectionCause.LOCK_WAIT_ENDED, KeyLocked.TIMEOUT_MESSAGE));
         }
         return isLate;
     }
@@ -328,8 +330,7 @@ final class ReadQueue {
             read.reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
             return true;
         } catch (StoreException failure) {
-            var rejection = local.reads().unreadable(failure);
-            read.reject(rejection.reason(), rejection.message());
+            read.reject(local.reads().unreadable(failure));
             return true;
         }
     }

@@ -102,7 +102,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         /** Responds with a rejection, which tells the sender that the request has had no effect. */
         default void reject(ErrorReason reason, String message) {
-            replyTo().tell(new Settled(correlation(), new Rejection(reason, message)));
+            reject(new Rejection(reason, message));
+        }
+
+        default void reject(Rejection rejection) {
+            replyTo().tell(new Settled(correlation(), rejection));
         }
     }
 

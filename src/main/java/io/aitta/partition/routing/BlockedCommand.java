@@ -11,6 +11,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.Wait;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.HashMap;
 import java.util.List;
@@ -202,7 +203,7 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     @Override
     public void withdrawAttempt() {
         if (attempt != null && attempt.isQueued) {
-            var withdrawn = new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the blocking command was canceled");
+            var withdrawn = new Rejection(RejectionCause.ATTEMPT_WITHDRAWN, "the blocking command was canceled");
             table.lane(attempt.write.partition().partition()).open.complete(attempt, withdrawn);
         }
     }

@@ -4,6 +4,7 @@ import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +27,7 @@ final class LaneDeadlines {
     private static final long DEFAULT_ATTEMPT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /**
-     * How long after its deadline a write in flight is completed with an unknown outcome. {@link PartitionRouter} waits
+     * How long after its deadline a write in flight is completed with an unknown outcome. {@link RequestSender} waits
      * a shorter time for the primary's own rejection, so that rejection, which tells the caller more, comes first.
      */
     static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -43,7 +44,7 @@ final class LaneDeadlines {
                     + " longer deadline, or with fewer keys");
 
     private static final Rejection LATE_AT_LOCK =
-            new Rejection(ErrorReason.DEADLINE_EXCEEDED, KeyLocked.TIMEOUT_MESSAGE);
+            new Rejection(RejectionCause.LOCK_WAIT_ENDED, KeyLocked.TIMEOUT_MESSAGE);
 
     /** The coordinator itself meets no locks. It sets a write aside only for a partition that is down. */
     private static final Rejection LATE_FOR_PARTITION = new Rejection(

@@ -1,5 +1,6 @@
 package io.aitta.partition.routing;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
@@ -12,6 +13,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Query;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,8 +24,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A request that {@link PartitionRouter} has sent to a replica and waits for. Once it is sent, only the router's actor
- * touches it.
+ * A request that {@link RequestSender} has sent to a replica and waits for. One thread at a time owns it, and may complete it or
+ * send it again. A sweep also visits requests that it does not own, and then uses only {@link #sentTo} and the planned resend.
  */
 abstract class PendingRequest {
     final PartitionId partition;
@@ -47,8 +49,10 @@ abstract class PendingRequest {
         final ReadLevel level;
 
         /** When to send the read again if it has no response, on the monotonic clock; empty if that is not planned. */
+        @GuardedBy("this")
         private OptionalLong resendAtNanos = OptionalLong.empty();
         /** Whether the planned second attempt has been made. There is no third, or a slow read would never complete. */
+        @GuardedBy("this")
         private boolean wasResent;
 
         Read(PartitionId partition, long begunNanos, long deadlineNanos, ReadLevel level) {
@@ -66,27 +70,28 @@ abstract class PendingRequest {
         }
 
         /** Plans a second attempt, because the read may have been forwarded to a lost node. Only the first call counts. */
-        void planResend(long atNanos) {
+        synchronized void planResend(long atNanos) {
             if (resendAtNanos.isEmpty()) {
                 resendAtNanos = OptionalLong.of(atNanos);
             }
         }
 
-        /** Whether the caller must send the read again now. Returns true at most once. */
-        boolean takeDueResend(long nowNanos) {
-            boolean isDue = !wasResent
+        synchronized boolean isResendDue(long nowNanos) {
+            return !wasResent
                     && deadlineNanos - nowNanos > 0
                     && resendAtNanos.isPresent()
                     && resendAtNanos.getAsLong() - nowNanos <= 0;
-            wasResent |= isDue;
-            return isDue;
+        }
+
+        synchronized void onResent() {
+            wasResent = true;
         }
 
         /** A read changes nothing, so an unknown outcome is a rejection. */
         @Override
         void fail(WriteReply given) {
             var rejection = given instanceof WriteReply.Unknown unknown
-                    ? new Rejection(ErrorReason.NO_PRIMARY, unknown.message())
+                    ? new Rejection(RejectionCause.RESPONSE_LOST, unknown.message())
                     : (Rejection) given;
             reject(isCausedByMissingPrimary(rejection) ? tooStale(rejection) : rejection);
         }
@@ -127,11 +132,18 @@ abstract class PendingRequest {
          * Whether the caller accepts the outcomes of a prefix of the keys, so that the first response completes the
          * read.
          */
-        boolean acceptsPart;
+        private final boolean acceptsPart;
 
-        KeyRead(PartitionId partition, long begunNanos, long deadlineNanos, List<GetOperation> gets, ReadLevel level) {
+        KeyRead(
+                PartitionId partition,
+                long begunNanos,
+                long deadlineNanos,
+                List<GetOperation> gets,
+                ReadLevel level,
+                boolean acceptsPart) {
             super(partition, begunNanos, deadlineNanos, level);
             this.gets = gets;
+            this.acceptsPart = acceptsPart;
         }
 
         @Override
@@ -158,6 +170,7 @@ abstract class PendingRequest {
             return keyCount() == 1
                     && first.keyCount() == 1
                     && level.equals(first.level)
+                    && acceptsPart == first.acceptsPart
                     && group.size() < MAX_MERGED_KEYS;
         }
 
@@ -168,7 +181,7 @@ abstract class PendingRequest {
                 return first;
             }
             var gets = group.stream().map(read -> read.gets.get(0)).toList();
-            var merged = new KeyRead(first.partition, first.begunNanos, first.deadlineNanos, gets, first.level);
+            var merged = new KeyRead(first.partition, first.begunNanos, first.deadlineNanos, gets, first.level, false);
             merged.members.addAll(group);
             return merged;
         }
@@ -176,6 +189,15 @@ abstract class PendingRequest {
         @Override
         Query remainingQuery() {
             return new Query.Keys(List.copyOf(gets.subList(outcomes.size(), gets.size())));
+        }
+
+        /**
+         * Whether a response has all remaining keys, and all callers have used {@link PartitionRouter#getFirst}, whose contract
+         * permits an event loop. The members of a merged read agree in {@link #acceptsPart}.
+         */
+        boolean mayCompleteOnEventLoop(Replica.ReadValues part) {
+            return (members.isEmpty() ? this : members.get(0)).acceptsPart
+                    && outcomes.size() + part.outcomes().size() == gets.size();
         }
 
         /** Adds the outcomes of the next keys, and returns whether the read is complete now. */

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * slots belong to several lanes, and scripts that have left their partition. A write changes lanes only when it is known
  * to have had no effect, so it is still applied at most once.
  *
- * <p>A bug in a lane, such as a broken invariant, never reaches the thread that has called in, which may be the node's
- * router or a port's event loop. The lane's writes fail, and the partition gets a fresh lane ({@link Lane#abort}).
+ * <p>A bug in a lane, such as a broken invariant, never reaches the thread that has called in, which may be a replica's
+ * thread or a port's event loop. The lane's writes fail, and the partition gets a fresh lane ({@link Lane#abort}).
  */
 final class TableLanes {
     private static final Logger LOG = LoggerFactory.getLogger(TableLanes.class);

@@ -68,6 +68,25 @@
  * nodes, so the client's node keeps the call, with its permissions and memory budget, and proxies each partition's
  * reads.
  *
+ * <h2>Threads</h2>
+ *
+ * <p>This package has no actor, and none of its methods waits for another node.
+ *
+ * <ul>
+ *   <li><b>The caller's thread sends</b>, at the end of its round, to the replica that {@code ReplicaChooser} names.
+ *   <li><b>A sent request has one owner:</b> the thread that removes it from the map in {@code RequestSender}. A response, a
+ *       deadline and a lost connection may race for it, and only the winner completes it or sends it again.
+ *   <li><b>Each response is a task of its own</b> on the replicas' dispatcher ({@code RouterThreads}), so partitions complete
+ *       in parallel, and still in rounds. These tasks have no order, and writes need none: a lane processes the outcomes of
+ *       its batches by their sequence numbers, however the responses arrive.
+ *   <li><b>The lanes of a table share a lock</b>, because writes move between them. Callers' observers run after it is
+ *       released, and may run concurrently, even those of one call.
+ *   <li><b>A forwarded {@code GET} needs no task.</b> The transport's thread completes a call of {@code getFirst} whose response
+ *       has all keys. Rejections, partial responses and other reads become tasks, because their callers may go on to read
+ *       the local store, which an event loop must not wait for.
+ *   <li><b>Sweeps and lost connections</b> are handled one at a time, but concurrently with responses.
+ * </ul>
+ *
  * <h2>Where things are decided</h2>
  *
  * <ul>

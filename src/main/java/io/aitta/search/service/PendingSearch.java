@@ -8,6 +8,7 @@ import io.aitta.partition.replica.requests.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
 import io.aitta.partition.replica.requests.Query;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import java.util.Optional;
@@ -103,6 +104,10 @@ final class PendingSearch {
 
     void reject(ErrorReason reason, String message) {
         response.complete(Optional.of(new Rejection(reason, message)));
+    }
+
+    void reject(RejectionCause cause, String message) {
+        response.complete(Optional.of(new Rejection(cause, message)));
     }
 
     /** Has the search routed again, because this replica has stopped or lost its rows. */

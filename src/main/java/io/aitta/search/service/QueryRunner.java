@@ -8,6 +8,7 @@ import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.search.fields.IndexView;
@@ -127,7 +128,7 @@ final class QueryRunner {
             search.reject(ErrorReason.OVERLOADED, "other searches are using the node's memory; try again later");
         } catch (RowReader.Failure failure) {
             if (isIntact.getAsBoolean()) {
-                search.reject(ErrorReason.NO_PRIMARY, "the store could not be read: " + failure.getMessage());
+                search.reject(RejectionCause.STORE_UNREADABLE, "the store could not be read: " + failure.getMessage());
             } else {
                 search.reroute();
             }

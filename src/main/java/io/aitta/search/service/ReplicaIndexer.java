@@ -5,7 +5,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.IndexFollower;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.proto.record.v1.IndexesReport;
-import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.search.indexer.CrashLoopGuard;
 import io.aitta.search.indexer.Demand;
 import io.aitta.search.indexer.Index;
@@ -167,7 +167,7 @@ final class ReplicaIndexer implements IndexFollower {
                 waiting.stream()
                         .filter(PendingSearch::mayOpenCursor)
                         .forEach(search -> search.reject(
-                                ErrorReason.NO_PRIMARY, "no cursor can be opened: " + failure.getMessage()));
+                                RejectionCause.STORE_UNREADABLE, "no cursor can be opened: " + failure.getMessage()));
                 waiting.removeIf(PendingSearch::isDone);
             }
         }

@@ -4,6 +4,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.health.ClusterHealth;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.flow.StallDetector;
@@ -55,7 +56,8 @@ public final class FakeReplicas {
             Placements placements,
             ReplicaRefs refs,
             BulkReads bulkReads,
-            NodeRpcClient calls) {
+            ClusterHealth health,
+            ActorSystem<?> system) {
         return new PartitionRouter(
                 self,
                 node.replicas(),
@@ -66,7 +68,8 @@ public final class FakeReplicas {
                 placements,
                 refs,
                 bulkReads,
-                calls,
+                new NodeRpcClient(self, health, system),
+                system,
                 new WorkMemory(HeapShare.LARGE_READS.bytes()),
                 bug -> {});
     }

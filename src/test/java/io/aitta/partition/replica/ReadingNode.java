@@ -8,7 +8,6 @@ import io.aitta.partition.replica.host.HostWiring;
 import io.aitta.partition.replica.reads.ScanSettings;
 import io.aitta.partition.replica.requests.Placements;
 import io.aitta.partition.routing.PartitionRouter;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.raft.Input;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
@@ -28,7 +27,7 @@ public final class ReadingNode {
     public final NodeResources resources = FakeReplicas.node();
     public final LocalReplicas replicas = resources.replicas();
     public final PartitionRouter router;
-    public final Requester responses;
+
     /** Runs when the replica asks its log to renew the lease. */
     public volatile Runnable onLeaseRequest = () -> {};
 
@@ -49,9 +48,7 @@ public final class ReadingNode {
         this.partition = partition;
         ReplicaRefs refs = (asked, node) -> node.equals(id) ? entity::tell : others.of(asked, node);
         var bulkReads = FakeReplicas.bulkReads(resources, new ScanSettings(Duration.ofSeconds(30), 2), kit.system());
-        router = FakeReplicas.router(
-                id, resources, placements, refs, bulkReads, new NodeRpcClient(id, health, kit.system()));
-        responses = router.setResponseHandler(kit.spawn(router.behavior()));
+        router = FakeReplicas.router(id, resources, placements, refs, bulkReads, health, kit.system());
         // A replica's actor asks the store only for its rows.
         var store = (Store) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {Store.class}, (proxy, method, arguments) -> rows);

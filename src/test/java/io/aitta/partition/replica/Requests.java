@@ -20,7 +20,7 @@ final class Requests {
             List<byte[]> operations) {
         long now = System.nanoTime();
         return new Replica.Write(
-                group, null, fast, now, now + nanos(limitMillis), new Requester.Local(replyTo), hops, operations);
+                group, null, fast, now, now + nanos(limitMillis), new ActorRequester(replyTo), hops, operations);
     }
 
     static Replica.Read read(
@@ -35,7 +35,7 @@ final class Requests {
                 level,
                 now,
                 now + nanos(limitMillis),
-                new Requester.Local(replyTo),
+                new ActorRequester(replyTo),
                 correlation,
                 hops,
                 new Query.Keys(gets));
@@ -43,5 +43,13 @@ final class Requests {
 
     private static long nanos(long millis) {
         return TimeUnit.MILLISECONDS.toNanos(millis);
+    }
+
+    /** A record, because replicas compare requesters. */
+    private record ActorRequester(ActorRef<Replica.Response> actor) implements Requester {
+        @Override
+        public void tell(Replica.Response response) {
+            actor.tell(response);
+        }
     }
 }

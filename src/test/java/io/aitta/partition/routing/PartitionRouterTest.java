@@ -33,8 +33,8 @@ import io.aitta.partition.replica.requests.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.requests.Query;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -42,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -51,10 +52,14 @@ import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** The router of n1, which asks replicas on n1, n2 and n3. */
 class PartitionRouterTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.defaultReference());
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseResources("application.conf")
+            .withOnlyPath(Replica.DISPATCHER)
+            .withFallback(ConfigFactory.defaultReference()));
     private static final Duration LONG = Duration.ofSeconds(30);
 
     private final NodeResources resources = FakeReplicas.node();
@@ -70,7 +75,8 @@ class PartitionRouterTest {
             placements,
             (partition, node) -> remote.get(node).getRef()::tell,
             null,
-            new NodeRpcClient(N1, health, KIT.system()));
+            health,
+            KIT.system());
     private final Responses responses = new Responses();
 
     /** Collects the responses to each position of a call, so that duplicates are found. */
@@ -110,7 +116,7 @@ class PartitionRouterTest {
 
     @BeforeEach
     void start() {
-        router.setResponseHandler(KIT.spawn(router.behavior()));
+
         reachable(N2, true);
         reachable(N3, true);
     }
@@ -310,6 +316,29 @@ class PartitionRouterTest {
         assertThat(responses.await(2)).allMatch(WriteReply.Done.class::isInstance);
     }
 
+    @Test
+    void aBlockedCompletionDoesNotDelayTheWritesToAnotherPartitionOfTheTable() {
+        placements.primary = Optional.of(N2);
+        var blocked = new CompletableFuture<Void>();
+        var released = new CompletableFuture<Void>();
+        writeAll(PARTITION, List.of(key("a")), Acknowledgement.QUORUM, deadline(LONG), response -> {
+            blocked.complete(null);
+            released.orTimeout(2 * LONG.toSeconds(), TimeUnit.SECONDS).join();
+        });
+        try {
+            respond(remote.get(N2).expectMessageClass(Replica.Write.class), 1, "A");
+            assertThat(blocked).succeedsWithin(LONG);
+
+            writeAll(PARTITION.sibling(1), List.of(key("b")), Acknowledgement.QUORUM, deadline(LONG), responses);
+            respond(remote.get(N2).expectMessageClass(Replica.Write.class), 1, "B");
+
+            assertThat(responses.await(1)).allMatch(WriteReply.Done.class::isInstance);
+            assertThat(released).isNotDone();
+        } finally {
+            released.complete(null);
+        }
+    }
+
     // ---- reads --------------------------------------------------------------------------------------------------
 
     @Test
@@ -343,16 +372,60 @@ class PartitionRouterTest {
         assertThat(values(reads.get(1))).isEqualTo(new GetReply.Found(found.subList(1, 2), 5));
     }
 
-    @Test
-    void anUnreadableValueDoesNotFailTheReadsThatItWasMergedWith() {
+    /** A node of release 0.4.0 sends no cause. */
+    @ParameterizedTest
+    @EnumSource(names = {"STORE_UNREADABLE", "REJECTION_CAUSE_UNSPECIFIED"})
+    void anUnreadableValueDoesNotFailTheReadsThatItWasMergedWith(RejectionCause cause) {
+        var corrupt = new Rejection(ErrorReason.NO_PRIMARY, cause, "corrupt block");
         var reads = readInOneRound(ReadLevel.STRONG, ReadLevel.STRONG);
-        remote.get(N2).expectMessageClass(Replica.Read.class).reject(ErrorReason.NO_PRIMARY, "corrupt block");
+        remote.get(N2).expectMessageClass(Replica.Read.class).reject(corrupt);
 
-        remote.get(N2).expectMessageClass(Replica.Read.class).reject(ErrorReason.NO_PRIMARY, "corrupt block");
+        remote.get(N2).expectMessageClass(Replica.Read.class).reject(corrupt);
         var intact = remote.get(N2).expectMessageClass(Replica.Read.class);
         intact.replyTo().tell(valuesOf(intact, 5, true));
         assertThat(values(reads.get(1)).index()).isEqualTo(5);
-        assertThat(reads.get(0)).isCompletedWithValue(new Rejection(ErrorReason.NO_PRIMARY, "corrupt block"));
+        assertThat(reads.get(0)).isCompletedWithValue(corrupt);
+    }
+
+    @Test
+    void aReadOfSeveralKeysIsSentAgainOnlyIfItMayHaveWaitedForALock() {
+        placements.primary = Optional.of(N2);
+        var response = router.get(PARTITION, FakeStore.gets("a", "b"), ReadLevel.STRONG, deadline(LONG));
+        var locked = new Rejection(RejectionCause.LOCK_WAIT_ENDED, "locked");
+        var ofOlderNode =
+                new Rejection(ErrorReason.DEADLINE_EXCEEDED, RejectionCause.REJECTION_CAUSE_UNSPECIFIED, "locked");
+        var late = new Rejection(ErrorReason.DEADLINE_EXCEEDED, "late");
+
+        for (var rejection : List.of(locked, ofOlderNode, late)) {
+            remote.get(N2).expectMessageClass(Replica.Read.class, LONG).reject(rejection);
+        }
+
+        assertThat(join(response)).isEqualTo(late);
+        assertThat(locked.reason()).as("what an older node sees").isEqualTo(ofOlderNode.reason());
+    }
+
+    @Test
+    void theTransportsThreadCompletesOnlyReadsWhoseCallersWillNotReadAgain() {
+        placements.primary = Optional.of(N2);
+        var one = FakeStore.gets("a");
+        var two = FakeStore.gets("a", "b");
+
+        assertThat(threadThatCompletes(router.getFirst(PARTITION, one, ReadLevel.STRONG, deadline(LONG))))
+                .isEqualTo(Thread.currentThread().getName());
+        assertThat(threadThatCompletes(router.getFirst(PARTITION, two, ReadLevel.STRONG, deadline(LONG))))
+                .contains(Replica.DISPATCHER);
+        assertThat(threadThatCompletes(router.get(PARTITION, one, ReadLevel.STRONG, deadline(LONG))))
+                .contains(Replica.DISPATCHER);
+    }
+
+    /** Responds with one value, as if this thread were the transport's. */
+    private String threadThatCompletes(CompletionStage<GetReply> response) {
+        var thread = response.thenApply(reply -> Thread.currentThread().getName());
+        var read = remote.get(N2).expectMessageClass(Replica.Read.class);
+        router.responses().tell(valuesOf(read, 1, true));
+        return thread.toCompletableFuture()
+                .orTimeout(LONG.toSeconds(), TimeUnit.SECONDS)
+                .join();
     }
 
     private List<CompletionStage<GetReply>> readInOneRound(ReadLevel... levels) {
@@ -543,6 +616,7 @@ class PartitionRouterTest {
         FakeReplicas.publish(local, Statuses.primary(N1, 9));
         var rejection = (Rejection) join(read(ReadLevel.STRONG));
         assertThat(rejection.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
+        assertThat(rejection.cause()).isEqualTo(RejectionCause.STORE_UNREADABLE);
         assertThat(rejection.message()).contains("could not be read", "a block is corrupt");
     }
 

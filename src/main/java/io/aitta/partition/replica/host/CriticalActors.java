@@ -34,14 +34,18 @@ public final class CriticalActors {
             context.watch(actor);
             return Behaviors.receive(Void.class)
                     .onSignal(Terminated.class, stopped -> {
-                        // If the system is stopping already, this has no effect, and the original reason is kept.
-                        CoordinatedShutdown.get(system).runAll(new Failed(name));
+                        fail(system, name);
                         return Behaviors.stopped();
                     })
                     .build();
         });
         system.systemActorOf(watcher, "watcher-of-" + name, Props.empty());
         return actor;
+    }
+
+    /** Shuts the system down because a critical part has failed. If it is stopping already, the original reason is kept. */
+    public static void fail(ActorSystem<?> system, String name) {
+        CoordinatedShutdown.get(system).runAll(new Failed(name));
     }
 
     /** Shuts the system down when another actor system of the node terminates. */

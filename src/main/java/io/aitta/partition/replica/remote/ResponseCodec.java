@@ -244,11 +244,12 @@ final class ResponseCodec {
     private static ReplicaResponse.Rejection.Builder encode(Rejection rejection) {
         return ReplicaResponse.Rejection.newBuilder()
                 .setReason(rejection.reason())
+                .setCause(rejection.cause())
                 .setMessage(rejection.message());
     }
 
     private static Rejection decode(ReplicaResponse.Rejection rejection) {
-        return new Rejection(rejection.getReason(), rejection.getMessage());
+        return new Rejection(rejection.getReason(), rejection.getCause(), rejection.getMessage());
     }
 
     private static IllegalArgumentException unknownKind() {

@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.RunRequest;
 import io.aitta.proto.record.v1.RunResponse;
 import io.aitta.proto.v1.ErrorReason;
@@ -186,9 +187,38 @@ public interface PartitionAccess {
         }
     }
 
-    /** The response to a request of any kind that has had no effect, with the reason. */
-    record Rejection(ErrorReason reason, String message)
+    /**
+     * The response to a request of any kind that has had no effect.
+     *
+     * @param reason what clients are told
+     * @param cause what has happened, where several cases share a reason
+     */
+    record Rejection(ErrorReason reason, RejectionCause cause, String message)
             implements WriteReply, GetReply, SpanningReply, ScanReply, ChangesReply, CountReply, SearchReply, RunReply {
+        public Rejection(ErrorReason reason, String message) {
+            this(reason, RejectionCause.SAME_AS_REASON, message);
+        }
+
+        public Rejection(RejectionCause cause, String message) {
+            this(reasonFor(cause), cause, message);
+        }
+
+        /** Clients and older nodes decide by these reasons whether to retry, so they must not change. */
+        private static ErrorReason reasonFor(RejectionCause cause) {
+            return switch (cause) {
+                case STORE_UNREADABLE, WAITERS_FORGOTTEN, RESPONSE_LOST -> ErrorReason.NO_PRIMARY;
+                case LOCK_WAIT_ENDED, ATTEMPT_WITHDRAWN -> ErrorReason.DEADLINE_EXCEEDED;
+                case SAME_AS_REASON, REJECTION_CAUSE_UNSPECIFIED, UNRECOGNIZED ->
+                    throw new IllegalArgumentException(cause + " implies no reason");
+            };
+        }
+
+        /** Whether this is the cause, or may be: a node of release 0.4.0 sends only the reason. */
+        public boolean mayBe(RejectionCause suspected) {
+            return cause == suspected
+                    || cause == RejectionCause.REJECTION_CAUSE_UNSPECIFIED && reason == reasonFor(suspected);
+        }
+
         /**
          * The rejection when too few nodes can be reached.
          *
@@ -405,7 +435,12 @@ public interface PartitionAccess {
      */
     CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
 
-    /** As {@link #get}, but may serve only the first gets, at least one, if they are slow or their results are large. */
+    /**
+     * As {@link #get}, but may serve only the first gets, at least one, if they are slow or their results are large.
+     *
+     * <p>If another node serves all gets, the stage completes on an event loop of the transport. The caller may then only build
+     * its response and pass it on. It must not begin another read there, which could wait for this node's disk.
+     */
     default CompletionStage<GetReply> getFirst(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
         return get(partition, gets, level, deadlineNanos);

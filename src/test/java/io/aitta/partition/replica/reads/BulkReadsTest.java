@@ -16,7 +16,6 @@ import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.ReadingNode;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
-import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.requests.PartitionAccess.CountReply;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
@@ -192,7 +191,7 @@ class BulkReadsTest {
                         ReadLevel.STRONG,
                         now,
                         now + TimeUnit.SECONDS.toNanos(20),
-                        new Requester.Local(requester.getRef()),
+                        requester.getRef()::tell,
                         1,
                         1,
                         query));

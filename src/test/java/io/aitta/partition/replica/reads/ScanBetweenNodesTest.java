@@ -100,7 +100,7 @@ class ScanBetweenNodesTest {
                 (partition, request) -> self.get().entity().tell(request));
         var node = new ReadingNode(id, PARTITION, placements, health, requests, kit);
         self.set(node);
-        requests.start(node.responses, node.router::connectionLost);
+        requests.start(node.router.responses(), node.router::connectionLost);
         port.connections.start(LiveHealth.UNREGISTERED, health, batch -> {});
         return new End(node, health);
     }

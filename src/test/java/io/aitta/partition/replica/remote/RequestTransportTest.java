@@ -32,6 +32,7 @@ import io.aitta.partition.transport.FakeTransport;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.ErrorReason;
@@ -123,7 +124,7 @@ class RequestTransportTest {
         returns(new Replica.Written(9, 1, List.of(A), new WriteStages(1, 20, 300, 4)));
         returns(VALUES);
         returns(new Replica.Loaded(new PartitionId("cold", 2, 3), Integer.MAX_VALUE));
-        var rejection = new Rejection(ErrorReason.TOO_STALE, "why");
+        var rejection = new Rejection(RejectionCause.STORE_UNREADABLE, "why");
         for (var reply : List.of(rejection, new WriteReply.Unknown(""))) {
             returns(new Replica.Settled(4, reply));
         }

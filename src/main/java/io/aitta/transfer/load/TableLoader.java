@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.ObjIntConsumer;
 
 /**
  * Drives one load: {@link #begin}, then {@link #fill} or {@link #merge}, then {@link #finish}. The table is unchanged until the last
@@ -118,19 +119,10 @@ public final class TableLoader {
 
     /** Loads the rows of all partitions that do not have them yet, and verifies the replicas. Returns the table's totals. */
     public RowTotals fill(Source source) throws IOException {
-        var expected = new ConcurrentHashMap<Integer, RowTotals>();
-        int threads = Math.min(MAX_PARALLEL_PARTITIONS, Runtime.getRuntime().availableProcessors());
-        try {
-            workers.forEach(
-                    load.getPartitionsList(),
-                    threads,
-                    partition -> expected.put(partition.getPartition(), fill(partition, source)));
-        } catch (UncheckedIOException failure) {
-            throw failure.getCause();
-        } catch (AittaException failure) {
-            throw cancelIfDiskIsFull(failure);
-        }
-        return verify(expected);
+        return fillAndVerify((expected, threads) -> workers.forEach(
+                load.getPartitionsList(),
+                threads,
+                partition -> expected.put(partition.getPartition(), fill(partition, source))));
     }
 
     /**
@@ -139,9 +131,7 @@ public final class TableLoader {
      * @param open returns the source of a range of slots, which is then read to its end unless the load fails
      */
     public RowTotals fillSequentially(Function<SlotRange, SequentialSource> open) throws IOException {
-        var expected = new ConcurrentHashMap<Integer, RowTotals>();
-        int threads = Math.min(MAX_PARALLEL_PARTITIONS, Runtime.getRuntime().availableProcessors());
-        try {
+        return fillAndVerify((expected, threads) -> {
             workers.forEach(load.getPartitionsList(), MAX_PARALLEL_PARTITIONS, partition -> {
                 var loaded = append(partition, addressOf(partition));
                 if (loaded.getIsComplete()) {
@@ -156,6 +146,15 @@ public final class TableLoader {
                     throw new UncheckedIOException(failure);
                 }
             });
+        });
+    }
+
+    /** @param filler loads the partitions on the given number of threads, and puts the totals of each into the map */
+    private RowTotals fillAndVerify(ObjIntConsumer<Map<Integer, RowTotals>> filler) throws IOException {
+        var expected = new ConcurrentHashMap<Integer, RowTotals>();
+        int threads = Math.min(MAX_PARALLEL_PARTITIONS, Runtime.getRuntime().availableProcessors());
+        try {
+            filler.accept(expected, threads);
         } catch (UncheckedIOException failure) {
             throw failure.getCause();
         } catch (AittaException failure) {

@@ -2,41 +2,31 @@ package io.aitta.backup.restore;
 
 import io.aitta.backup.BackupException;
 import io.aitta.backup.BackupException.Corrupt;
-import io.aitta.backup.BackupFile;
 import io.aitta.backup.BackupLog;
 import io.aitta.backup.BackupLog.Head;
 import io.aitta.backup.ClockPeriod;
 import io.aitta.backup.ClusterData;
-import io.aitta.backup.ForkCheck;
 import io.aitta.backup.LogBatch;
 import io.aitta.backup.LogBatch.Header;
 import io.aitta.backup.LogBatch.LoggedTable;
 import io.aitta.backup.LogBatch.Stream;
 import io.aitta.backup.LogChain;
 import io.aitta.backup.Manifest;
-import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.Scope;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.backup.TableSwitch;
 import io.aitta.backup.restore.TimeCut.Window;
-import io.aitta.common.Fingerprint;
-import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Event;
-import io.aitta.raft.Term;
-import io.aitta.transfer.BinlogCursor.Position;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.TreeMap;
@@ -64,231 +54,11 @@ final class StagedLog implements Closeable {
         void update(long done, long total);
     }
 
-    /**
-     * One file of the backup, and the changes from the log that follow it.
-     *
-     * @param file empty for a table that was created after the backup
-     */
-    private record Part(Optional<PartitionFile> file, ChangeSpool changes) {}
-
     private record Id(String name, long epoch) {
         static Id of(TableBackup table) {
             return new Id(table.name(), table.epoch());
         }
     }
-
-    /** One table with its staged changes. A table that was dropped and created again counts as two tables. */
-    final class StagedTable {
-        /** Empty unless the table was loaded after the full backup. */
-        private final Optional<TableSwitch> switched;
-
-        /** The table's copy if it was switched and has one; otherwise the full backup. */
-        private final Manifest base;
-
-        /** The table as it is in the backup; empty if the table was created after the backup. */
-        private final Optional<TableBackup> inBackup;
-
-        /** The table's parts, by their first slot. */
-        private final NavigableMap<Integer, Part> parts = new TreeMap<>();
-
-        private TableBackup definition;
-        private int partitions;
-
-        /**
-         * The {@code attachedIn} of the logged table when its positions were compared with the backup. A different
-         * value means that the table was attached again after a gap.
-         */
-        private long attachedIn = NOT_COMPARED;
-
-        /** Whether the log, up to the batch being read, has every change of the table that the backup lacks. */
-        private boolean continuesBackup;
-
-        /** By partition, the position up to which the log has continued the backup. */
-        private Map<Integer, Position> positions = Map.of();
-
-        /** Empty until the table's positions in the log were compared with the backup. */
-        private Optional<ForkCheck> forkCheck = Optional.empty();
-
-        /** Present if the log is of another history. That matters only if the table still exists at the restored time. */
-        private Optional<BackupException.Forked> fork = Optional.empty();
-
-        private final Map<Integer, TimeCut> cuts = new HashMap<>();
-        private final TransactionCut transactions = new TransactionCut();
-
-        /** The time before which the staged changes are complete, by the clock of the batch that has them. */
-        private long completeUntil = backup.startedMillis();
-
-        /** Whether the changes are complete up to the wanted time. */
-        private boolean hasReachedTime;
-
-        private StagedTable(TableBackup table) {
-            this.switched = Optional.ofNullable(switches.get(Id.of(table)));
-            this.base = switched.flatMap(found -> found.copyAmong(copies)).orElse(backup);
-            this.continuesBackup = switched.isEmpty();
-            this.inBackup = base.table(table.name(), table.epoch());
-            this.definition = table;
-            if (inBackup.isEmpty()) {
-                parts.put(0, new Part(Optional.empty(), new ChangeSpool(SlotRange.ALL, StagedLog.this::newFile)));
-            } else {
-                for (var file : inBackup.get().files()) {
-                    var spool = new ChangeSpool(file.slots(), StagedLog.this::newFile);
-                    parts.put(file.slots().first(), new Part(Optional.of(file), spool));
-                }
-                partitions = parts.size();
-            }
-        }
-
-        /** The table's name and options at the restored time. */
-        TableBackup definition() {
-            return definition;
-        }
-
-        int partitions() {
-            return Math.max(1, partitions);
-        }
-
-        /** The files and changes from which the table's rows follow. */
-        List<ChangeReplay.Part> parts() {
-            var replays = new ArrayList<ChangeReplay.Part>();
-            var cut = transactions.end();
-            for (Part part : parts.values()) {
-                part.changes().keepOnly(cut::includes);
-                var full = part.file().map(file -> new BackupFile(base.directory(), inBackup.orElseThrow(), file));
-                for (SlotRange slots : part.changes().parts()) {
-                    replays.add(new ChangeReplay.Part(
-                            slots, full, Optional.of(part.changes()), ChangeReplay.Part.ALL_CHANGES));
-                }
-            }
-            return replays;
-        }
-
-        /** The backup that has the table's files, if it has any. */
-        Manifest base() {
-            return base;
-        }
-
-        private boolean lacksCopy() {
-            return switched.isPresent() && !base.isTableCopy();
-        }
-
-        private boolean hasChanges() {
-            return parts.values().stream().anyMatch(part -> part.changes().events() > 0);
-        }
-
-        /** Whether the staged changes lead to the end of each file of a later backup of this table. */
-        boolean reaches(TableBackup later) {
-            return fork.isEmpty()
-                    && later.files().stream().allMatch(file -> hasReached(file.partition(), file.index()));
-        }
-
-        private boolean hasReached(int partition, long index) {
-            Position position = positions.get(partition);
-            return position != null && position.index() >= index;
-        }
-
-        private void compareWith(LoggedTable logged) {
-            if (attachedIn == logged.attachedIn()) {
-                return;
-            }
-            boolean isAfterGap = switched.map(found -> found.attachedIn() != logged.attachedIn())
-                    .orElse(attachedIn != NOT_COMPARED && hasBegun);
-            attachedIn = logged.attachedIn();
-            continuesBackup = !isAfterGap
-                    && !lacksCopy()
-                    && !logged.positions().isEmpty()
-                    && startsWithinBackup(logged.positions());
-            forkCheck = Optional.of(new ForkCheck(base, logged));
-        }
-
-        /**
-         * Whether the log starts to follow each partition at or before the position at which the backup ends. A
-         * partition that only the backup has is accepted, because the log will show its split later. A partition that
-         * only the log has needs no check: its parent's position is then past the backup.
-         */
-        private boolean startsWithinBackup(Map<Integer, Position> positions) {
-            if (inBackup.isEmpty()) {
-                return positions.values().stream().allMatch(position -> position.index() == 0);
-            }
-            return inBackup.get().files().stream().allMatch(file -> {
-                Position start = positions.get(file.partition());
-                return start == null
-                        || !isOfEarlierHistory(file.term(), start.term())
-                                && (start.index() < file.index()
-                                        || start.index() == file.index()
-                                                && !Fingerprint.conflict(start.fingerprint(), file.fingerprint()));
-            });
-        }
-
-        private void add(Header header, Stream stream, List<Event> changes) {
-            forkCheck.ifPresent(check -> check.see(stream, changes));
-            var byPart = new LinkedHashMap<ChangeSpool, List<Event>>();
-            for (Event change : changes) {
-                var slots = change.getKind() == Event.Kind.KIND_RANGE_DELETED
-                        ? new SlotRange(change.getFirstSlot(), change.getLastSlot())
-                        : SlotRange.ofKey(change.getKey().toByteArray());
-                for (Part part : parts.subMap(parts.floorKey(slots.first()), true, slots.last(), true)
-                        .values()) {
-                    if (!part.file().map(file -> lacks(file, change, stream)).orElse(true)) {
-                        continue;
-                    }
-                    if (isBeforeEnd(header, stream, change)) {
-                        transactions.include(change);
-                        byPart.computeIfAbsent(part.changes(), spool -> new ArrayList<>())
-                                .add(change);
-                    } else {
-                        transactions.exclude(change);
-                    }
-                }
-            }
-            byPart.forEach(ChangeSpool::append);
-        }
-
-        private boolean isBeforeEnd(Header header, Stream stream, Event change) {
-            if (!(end instanceof LogEnd.AtTime time) || !time.period().hasBatch(header.sequence())) {
-                return true;
-            }
-            long from = previous == null || !time.period().hasBatch(previous.sequence())
-                    ? Long.MIN_VALUE
-                    : previous.completeUntil(stream.table());
-            // The table may have been behind since before the clock jumped.
-            boolean hasOneClock = previous != null
-                    && time.period().hasBatch(previous.sequence())
-                    && (from >= time.period().fromMillis() || time.period().firstBatch() <= firstBatchOfLog);
-            var side = cuts.computeIfAbsent(stream.partition(), partition -> new TimeCut(time.millis()))
-                    .next(change, new Window(from, header.doneMillis(), hasOneClock));
-            if (side == TimeCut.Side.UNKNOWN) {
-                throw new BackupException("a wrong clock has dated changes of table '" + stream.table() + "' near "
-                        + Instant.ofEpochMilli(time.millis()) + ", so it is unknown which of them came before. Give "
-                        + untilOption(intactBatch) + " to leave out batch " + header.sequence() + ", read at "
-                        + Instant.ofEpochMilli(header.readMillis()) + ", or --until batch:" + header.sequence()
-                        + " to include it");
-            }
-            return side == TimeCut.Side.BEFORE;
-        }
-
-        /** Notes how far the batch that was just staged has brought this table. */
-        private void advance(Header header, LoggedTable logged) {
-            positions = logged.positions();
-            completeUntil = header.completeUntil(logged.name());
-            hasReachedTime |= end instanceof LogEnd.AtTime time
-                    && time.period().hasBatch(header.sequence())
-                    && completeUntil >= time.millis();
-            try {
-                forkCheck.ifPresent(check -> check.advance(header, logged));
-            } catch (BackupException.Forked found) {
-                fork = Optional.of(found);
-                continuesBackup = false;
-            }
-            for (Stream stream : header.streams()) {
-                if (stream.table().equals(logged.name())) {
-                    stream.splits().forEach((child, index) -> transactions.split(stream.partition(), child, index));
-                }
-            }
-            transactions.endBatch(!header.behind().containsKey(logged.name()));
-        }
-    }
-
-    private static final long NOT_COMPARED = -1;
 
     private final Manifest backup;
     private final List<Manifest> copies;
@@ -356,20 +126,9 @@ final class StagedLog implements Closeable {
     }
 
     private StagedTable staged(TableBackup table) {
-        return all.computeIfAbsent(Id.of(table), id -> new StagedTable(table));
-    }
-
-    private static boolean lacks(PartitionFile file, Event change, Stream stream) {
-        return change.getIndex() > file.index()
-                && !isOfEarlierHistory(stream.end().term(), file.term());
-    }
-
-    /**
-     * Whether {@code term} belongs to an earlier recovery epoch than {@code otherTerm}. Log indexes of different
-     * recovery epochs cannot be compared, because a forced recovery discards log entries, and uses their indexes again.
-     */
-    private static boolean isOfEarlierHistory(long term, long otherTerm) {
-        return new Term(term).isOfEarlierRecoveryEpochThan(new Term(otherTerm));
+        return all.computeIfAbsent(
+                Id.of(table),
+                id -> new StagedTable(table, backup, copies, Optional.ofNullable(switches.get(id)), this::newFile));
     }
 
     /**
@@ -382,8 +141,8 @@ final class StagedLog implements Closeable {
     void read(BackupLog log, Head head, Progress progress, Predicate<Header> isEnough) throws IOException {
         stage(log, head, progress, isEnough);
         for (StagedTable table : selected.values()) {
-            if (table.fork.isPresent()) {
-                throw table.fork.get();
+            if (table.fork().isPresent()) {
+                throw table.fork().get();
             }
         }
     }
@@ -443,10 +202,7 @@ final class StagedLog implements Closeable {
     }
 
     private void disconnect() {
-        for (StagedTable table : all.values()) {
-            table.attachedIn = NOT_COMPARED;
-            table.continuesBackup = false;
-        }
+        all.values().forEach(StagedTable::disconnect);
     }
 
     /** Returns false, and takes nothing, if the batch follows a gap of all tables. */
@@ -471,14 +227,15 @@ final class StagedLog implements Closeable {
         current.keySet().removeIf(name -> !scope.includes(name));
         batch.forEach(scope, (stream, changes) -> {
             LoggedTable logged = current.get(stream.table());
-            if (logged != null && staged(logged.definition()).continuesBackup) {
-                staged(logged.definition()).add(header, stream, changes);
+            if (logged != null && staged(logged.definition()).continuesBackup()) {
+                var table = staged(logged.definition());
+                table.add(stream, changes, change -> isBeforeEnd(table, header, stream, change));
             }
         });
         for (LoggedTable logged : current.values()) {
             StagedTable table = staged(logged.definition());
-            if (table.continuesBackup) {
-                table.advance(header, logged);
+            if (table.continuesBackup()) {
+                table.advance(header, logged, end);
             }
         }
         // After a corrupt file, the tables are unknown until a batch lists them.
@@ -486,11 +243,35 @@ final class StagedLog implements Closeable {
             select(header);
         }
         if (header.isAfter(backup)
-                && selected.values().stream().allMatch(table -> table.continuesBackup && header.isAfter(table.base))) {
+                && selected.values().stream()
+                        .allMatch(table -> table.continuesBackup() && header.isAfter(table.base()))) {
             intactBatch = header.sequence();
             hasIntactTables = !selected.isEmpty();
         }
         return true;
+    }
+
+    private boolean isBeforeEnd(StagedTable table, Header header, Stream stream, Event change) {
+        if (!(end instanceof LogEnd.AtTime time) || !time.period().hasBatch(header.sequence())) {
+            return true;
+        }
+        long from = previous == null || !time.period().hasBatch(previous.sequence())
+                ? Long.MIN_VALUE
+                : previous.completeUntil(stream.table());
+        // The table may have been behind since before the clock jumped.
+        boolean hasOneClock = previous != null
+                && time.period().hasBatch(previous.sequence())
+                && (from >= time.period().fromMillis() || time.period().firstBatch() <= firstBatchOfLog);
+        var side = table.cutOf(stream.partition(), time.millis())
+                .next(change, new Window(from, header.doneMillis(), hasOneClock));
+        if (side == TimeCut.Side.UNKNOWN) {
+            throw new BackupException("a wrong clock has dated changes of table '" + stream.table() + "' near "
+                    + Instant.ofEpochMilli(time.millis()) + ", so it is unknown which of them came before. Give "
+                    + untilOption(intactBatch) + " to leave out batch " + header.sequence() + ", read at "
+                    + Instant.ofEpochMilli(header.readMillis()) + ", or --until batch:" + header.sequence()
+                    + " to include it");
+        }
+        return side == TimeCut.Side.BEFORE;
     }
 
     private void reachSwitches(Header header) {
@@ -558,11 +339,12 @@ final class StagedLog implements Closeable {
                 continue;
             }
             if (isBeforeEnd) {
-                table.definition = logged.definition();
+                table.redefine(logged.definition());
             }
             // A table that is first seen after the restored time existed then if it has earlier changes.
-            if (isBeforeEnd || selected.get(logged.name()) != table && table.switched.isEmpty() && table.hasChanges()) {
-                table.partitions = Math.max(table.partitions, logged.positions().size());
+            if (isBeforeEnd
+                    || selected.get(logged.name()) != table && table.switched().isEmpty() && table.hasChanges()) {
+                table.growTo(logged.positions().size());
                 selected.put(logged.name(), table);
             }
         }
@@ -571,7 +353,7 @@ final class StagedLog implements Closeable {
     private void follow(Collection<LoggedTable> tables) {
         for (LoggedTable logged : tables) {
             if (scope.includes(logged.name())) {
-                staged(logged.definition()).compareWith(logged);
+                staged(logged.definition()).compareWith(logged, hasBegun);
             }
         }
     }
@@ -595,12 +377,13 @@ final class StagedLog implements Closeable {
             }
         });
         for (StagedTable table : selected.values()) {
-            if (!table.hasReachedTime) {
+            if (!table.hasReachedTime()) {
                 checkComplete(table, warnings);
             }
-            if (table.transactions.brokenTurns() > 0) {
-                warnings.accept("table '" + table.definition.name() + "' may have parts of transactions: the log has "
-                        + table.transactions.brokenTurns() + " turns in only some of their partitions. The cluster has"
+            if (table.transactions().brokenTurns() > 0) {
+                warnings.accept("table '" + table.definition().name() + "' may have parts of transactions: the log has "
+                        + table.transactions().brokenTurns()
+                        + " turns in only some of their partitions. The cluster has"
                         + " lost the rest in a forced recovery, or release 0.2.0 has made backup " + backup.number());
             }
         }
@@ -613,13 +396,13 @@ final class StagedLog implements Closeable {
     }
 
     private void checkComplete(StagedTable table, Consumer<String> warnings) {
-        String name = table.definition.name();
+        String name = table.definition().name();
         String lacking = "the log has the changes of table '" + name + "' only until "
-                + Instant.ofEpochMilli(table.completeUntil);
+                + Instant.ofEpochMilli(table.completeUntil());
         LoggedTable last = current.get(name);
         if (table.lacksCopy()) {
-            throw withoutCopy(table.switched.orElseThrow());
-        } else if (!table.continuesBackup) {
+            throw withoutCopy(table.switched().orElseThrow());
+        } else if (!table.continuesBackup()) {
             throw incomplete(lacking);
         } else if (end instanceof LogEnd.AtBatch) {
             if (last != null && previous != null && previous.behind().containsKey(name)) {
@@ -676,8 +459,8 @@ final class StagedLog implements Closeable {
         long wanted = end instanceof LogEnd.AtTime time ? time.millis() : Long.MAX_VALUE;
         return selected.values().stream()
                 .mapToLong(table -> Math.min(
-                        table.hasReachedTime ? wanted : table.completeUntil,
-                        table.transactions.end().completeUntilMillis()))
+                        table.hasReachedTime() ? wanted : table.completeUntil(),
+                        table.transactions().end().completeUntilMillis()))
                 .reduce(wanted, Math::min);
     }
 

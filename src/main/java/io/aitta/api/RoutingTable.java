@@ -507,7 +507,7 @@ public final class RoutingTable {
         public TableSettings redisSettings(LimitSettings limits) {
             return TableSettings.newBuilder()
                     .setDefaultTimeToLiveMillis(defaultTimeToLiveMillis())
-                    .setMaxKeyBytes(limits.maxKeyBytes(clusterVersion))
+                    .setMaxKeyBytes(limits.maxKeyBytes())
                     .setMaxValueBytes(maxValueBytes(limits.valueBytes()))
                     .setMaxNameBytes(limits.valueBytes())
                     .setMaxRequestBytes(limits.requestBytes())

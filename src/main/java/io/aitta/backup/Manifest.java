@@ -180,7 +180,7 @@ public record Manifest(
 
         /**
          * Sets every option explicitly. An option that was never set gets its default: zero, empty, or the first enum
-         * constant after UNSPECIFIED. The exception is the pipeline order, with which release 0.3.0 could not read the backup.
+         * constant after UNSPECIFIED. The exception is the pipeline order, which stays unset, as in the backups of release 0.4.0.
          */
         private static TableOptions withDefaults(TableOptions options) {
             var all = TableOptions.newBuilder();

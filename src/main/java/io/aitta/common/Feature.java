@@ -10,30 +10,9 @@ import java.util.Arrays;
  * docs/internals/extending.md has the recipe.
  */
 public enum Feature {
-    /** Everything in release 0.3.0, which is always enabled. */
-    BASE(3),
+    /** Everything in release 0.4.0, which is always enabled. */
+    BASE(4),
 
-    /** A search index may have vectors of {@code TYPE FLOAT64}. */
-    FLOAT64_VECTORS(4),
-    /** A primary serves the searches of a transaction from one snapshot. */
-    SEARCH_TRANSACTIONS(4),
-
-    /** The table option {@code pipeline_order}. */
-    PIPELINE_ORDER(4),
-    /** A table can be paused, and replaced with one of one partition. An older node would ignore the pause. */
-    TABLE_MERGE(4),
-
-    /** The command FT._DROPSTEP, with which FT.DROPINDEX DD deletes any number of documents. */
-    STEPWISE_DROP(4),
-
-    /** Keys above 1 KiB by default. Release 0.3.0 can store such keys, but its ports would reject requests for them. */
-    LONG_KEYS(4),
-
-    /** The outcome of a read at a coordinator may have packed elements, so that it can be as large as in one partition. */
-    PACKED_OUTCOMES(4),
-
-    /** Primaries serve their shares of a read across partitions, so that the read needs no coordinator. */
-    WATERMARK_READS(4),
     /** An entry of MultiSet may be a collection. */
     COLLECTIONS_IN_MULTI_SET(5),
 

@@ -5,14 +5,14 @@ import java.util.Optional;
 /**
  * A build of Aitta, and the cluster versions at which it can run, both ends included. See {@link Feature}.
  *
- * @param name such as "0.3.0"
+ * @param name such as "0.4.0"
  */
 public record Release(String name, int minVersion, int maxVersion) {
     /** This build. Its name is the version in pom.xml. */
-    public static final Release CURRENT = new Release("0.5.0", 3, Feature.newestVersion());
+    public static final Release CURRENT = new Release("0.5.0", 4, Feature.newestVersion());
 
     /** The last release that supports the cluster version below the lowest one of {@link #CURRENT}. */
-    private static final String LAST_WITH_OLDER_VERSION = "0.3.0";
+    private static final String LAST_WITH_OLDER_VERSION = "0.4.0";
 
     public boolean supports(int clusterVersion) {
         return minVersion <= clusterVersion && clusterVersion <= maxVersion;
@@ -41,14 +41,15 @@ public record Release(String name, int minVersion, int maxVersion) {
                 + " (see docs/operating/upgrading.md)");
     }
 
-    /** A node cannot tell whether the upgrade is not finalized or the news has not arrived, so the advice covers both. */
+    /** A node cannot tell whether the upgrade is not finalized or it has only missed the finalization, so the advice covers both. */
     private static String adviceToFinalize(int clusterVersion) {
         if (clusterVersion != CURRENT.minVersion - 1) {
             return "Start the node with an older release, and upgrade one release at a time, with 'aitta upgrade"
                     + " finalize' after each";
         }
         return "Finalize the upgrade with release " + LAST_WITH_OLDER_VERSION + " first: start all nodes with "
-                + LAST_WITH_OLDER_VERSION + ", and run 'aitta upgrade finalize'. If it is finalized already, a node has"
-                + " missed that, and only needs to rejoin its cluster with " + LAST_WITH_OLDER_VERSION + " once";
+                + LAST_WITH_OLDER_VERSION + ", and run 'aitta wait-healthy' and then 'aitta upgrade finalize'."
+                + " If it is finalized already, a node has missed that, and only needs to rejoin its cluster with "
+                + LAST_WITH_OLDER_VERSION + " once";
     }
 }

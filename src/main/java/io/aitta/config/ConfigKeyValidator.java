@@ -27,7 +27,7 @@ final class ConfigKeyValidator {
 
     /**
      * Settings that no longer have an effect, each with the explanation for the warning. They are still accepted,
-     * because release 0.3.0 accepts them, so rejecting them could stop a rolling upgrade.
+     * because release 0.4.0 accepts them, so rejecting them could stop a rolling upgrade.
      */
     private static final Map<String, String> RETIRED = Map.of(
             "aitta.replication.resident-bytes", BY_HEAP_BUDGET,

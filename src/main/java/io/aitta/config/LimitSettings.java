@@ -1,6 +1,5 @@
 package io.aitta.config;
 
-import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
 
@@ -50,16 +49,12 @@ public record LimitSettings(
      */
     private static final int AUTO_KEY_BYTES = 8 << 10;
 
-    private static final int AUTO_KEY_BYTES_BEFORE_LONG_KEYS = 1 << 10;
+    private static final int MIN_AUTO_KEY_BYTES = 1 << 10;
 
-    /** @param clusterVersion 0 if it is unknown */
-    public int maxKeyBytes(int clusterVersion) {
-        if (keyBytes > 0) {
-            return keyBytes;
-        }
-        return Feature.LONG_KEYS.isEnabledAt(clusterVersion)
-                ? Math.min(AUTO_KEY_BYTES, requestBytes / VALUES_PER_REQUEST)
-                : AUTO_KEY_BYTES_BEFORE_LONG_KEYS;
+    public int maxKeyBytes() {
+        return keyBytes > 0
+                ? keyBytes
+                : Math.max(MIN_AUTO_KEY_BYTES, Math.min(AUTO_KEY_BYTES, requestBytes / VALUES_PER_REQUEST));
     }
 
     /** Whether the request size limit is below its default, because of a small heap or a setting. */
@@ -110,7 +105,7 @@ public record LimitSettings(
                 section.integer("pipeline-streams", 0, 1_000_000),
                 section.integer("pipeline-calls", 1, 1_000_000));
         section.require(
-                request >= VALUES_PER_REQUEST * Math.max(limits.maxKeyBytes(0), limits.valueBytes),
+                request >= VALUES_PER_REQUEST * Math.max(limits.maxKeyBytes(), limits.valueBytes),
                 "request-bytes",
                 "auto, or at least four times key-bytes and four times value-bytes");
         section.require(

@@ -9,7 +9,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SplittableRandom;
 import java.util.stream.Stream;
 
 /**
@@ -25,13 +24,10 @@ final class TurnBatch {
 
     private final List<Request> requests;
     private final TurnRows rows;
-    private final SplittableRandom seeds;
 
-    /** @param seed differs from that of other turns */
-    TurnBatch(List<Request> requests, TurnRows rows, long seed) {
+    TurnBatch(List<Request> requests, TurnRows rows) {
         this.requests = requests;
         this.rows = rows;
-        seeds = new SplittableRandom(seed);
     }
 
     /**
@@ -45,7 +41,7 @@ final class TurnBatch {
                 if (rows.hasManyKeys()) {
                     return;
                 }
-                var decoded = TurnOperation.decode(operations.get(position), seeds.nextLong());
+                var decoded = TurnOperation.decode(operations.get(position));
                 declared.put(new Position(request, position), decoded);
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);

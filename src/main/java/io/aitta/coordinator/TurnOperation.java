@@ -22,24 +22,11 @@ import org.jspecify.annotations.Nullable;
  */
 record TurnOperation(Operation operation, List<ByteString> keys, @Nullable SessionRecord session) {
 
-    /**
-     * Empty if the bytes are not an operation that a coordinator takes.
-     *
-     * @param seed for a Redis request without a seed, as release 0.3.0 sends it
-     */
-    static Optional<TurnOperation> decode(byte[] encoded, long seed) {
+    /** Empty if the bytes are not an operation that a coordinator takes. */
+    static Optional<TurnOperation> decode(byte[] encoded) {
         return Operations.decode(encoded)
                 .filter(operation -> !operation.hasPoll() && !operation.hasLock())
-                .map(operation ->
-                        new TurnOperation(seeded(operation, seed), Operations.keysOf(operation), sessionOf(operation)));
-    }
-
-    private static Operation seeded(Operation operation, long seed) {
-        return !operation.hasRedis() || DataCommands.seedOf(operation.getRedis()) != 0
-                ? operation
-                : operation.toBuilder()
-                        .setRedis(DataCommands.withSeed(operation.getRedis().toBuilder(), seed))
-                        .build();
+                .map(operation -> new TurnOperation(operation, Operations.keysOf(operation), sessionOf(operation)));
     }
 
     /** Whether a single partition would serve the operation as a read, which may read any number of bytes. */

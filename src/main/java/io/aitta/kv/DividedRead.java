@@ -3,7 +3,6 @@ package io.aitta.kv;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotMap;
@@ -37,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * are in one partition runs there. MGET, EXISTS and gRPC transactions fetch their values, and the client's node builds the
  * reply. Commands that compute over several partitions, such as SINTER, cannot be divided.
  *
- * <p>The factories return null for a request that cannot be divided, and before {@link Feature#WATERMARK_READS}.
+ * <p>The factories return null for a request that cannot be divided.
  */
 public final class DividedRead {
     public record Part(int partition, GetOperation get) {}
@@ -77,16 +76,11 @@ public final class DividedRead {
         return combiner.combine(found, nowMillis);
     }
 
-    private static boolean isEnabled(TableSettings table) {
-        return Feature.WATERMARK_READS.isEnabledAt(table.getClusterVersion());
-    }
-
     // ---- Redis --------------------------------------------------------------------------------------------------
 
     /** Whether a request can be divided wherever the table is split, so that it normally needs no coordinator. */
     public static boolean isAlwaysDivisible(RedisRequest request) {
-        return isEnabled(request.getTable())
-                && request.getWatchedCount() == 0
+        return request.getWatchedCount() == 0
                 && request.getCommandsList().stream()
                         .allMatch(command -> readsDeclaredKeys(command)
                                 && (DataCommands.definitionOf(command).split() == DataCommand.Split.BY_KEY
@@ -109,7 +103,7 @@ public final class DividedRead {
     /** @param get a Redis command or transaction */
     public static @Nullable DividedRead of(GetOperation get, SlotMap slots) {
         var request = get.getRedis();
-        if (!isEnabled(request.getTable()) || request.getWatchedCount() > 0 || request.getCommandsCount() == 0) {
+        if (request.getWatchedCount() > 0 || request.getCommandsCount() == 0) {
             return null;
         }
         return request.getTransaction() ? ofMulti(request, slots) : ofCommand(get, slots);
@@ -207,9 +201,6 @@ public final class DividedRead {
      * XREADGROUP has no such look, because it writes its consumer even if it finds nothing.
      */
     public static @Nullable DividedRead ofFirstLook(RedisRequest request, SlotMap slots) {
-        if (!isEnabled(request.getTable())) {
-            return null;
-        }
         var blocking = DataCommands.blocking(request.getCommands(0)).orElseThrow();
         if (blocking.type() == ValueType.VALUE_TYPE_STREAM) {
             return blocking.group().isEmpty() ? ofIdleStreams(request, slots) : null;
@@ -222,7 +213,7 @@ public final class DividedRead {
 
     /** Whether a request needs no coordinator as long as it finds nothing: XREAD, or a command with a {@linkplain #ofFirstLook first look}. */
     public static boolean canFindNothing(RedisRequest request) {
-        if (!isEnabled(request.getTable()) || request.getTransaction()) {
+        if (request.getTransaction()) {
             return false;
         }
         var command = request.getCommands(0);
@@ -262,14 +253,11 @@ public final class DividedRead {
 
     /** Like {@link #isAlwaysDivisible(RedisRequest)}, for a gRPC write. */
     public static boolean isAlwaysDivisible(Operation operation) {
-        return isEnabled(operation.getTable()) && Operations.onlyReads(operation);
+        return Operations.onlyReads(operation);
     }
 
     /** @param operation a gRPC transaction with keys that {@linkplain Operations#onlyReads only reads} */
     public static @Nullable DividedRead ofTransaction(Operation operation, SlotMap slots) {
-        if (!isEnabled(operation.getTable())) {
-            return null;
-        }
         var request = operation.getTransaction();
         var keys = Operations.keysOf(operation).stream().distinct().toList();
         var needBytes = Transactions.keysWithReadValues(request);

@@ -3,7 +3,6 @@ package io.aitta.kv;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.rows.Expiry;
@@ -117,10 +116,7 @@ record OperationType(
     private static void redis(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
         keys.lookups().clear();
         keys.undeclared().clear();
-        boolean packs = operation.getPacksReply()
-                && Feature.PACKED_OUTCOMES.isEnabledAt(
-                        Operations.table(operation).getClusterVersion());
-        var packer = packs ? new ReplyPacker(Operations.maxBytes(operation), keys::hold) : null;
+        var packer = operation.getPacksReply() ? new ReplyPacker(Operations.maxBytes(operation), keys::hold) : null;
         outcome.setRedis(DataCommands.run(operation.getRedis(), keys, packer))
                 .setHits(keys.lookups().hits())
                 .setMisses(keys.lookups().misses());

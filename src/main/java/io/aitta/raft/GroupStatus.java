@@ -17,7 +17,7 @@ public record GroupStatus(boolean settled, Map<NodeId, Peer> peers) {
      * @param needsSnapshot whether the peer needs a snapshot of the store
      * @param caughtUp whether the peer is reachable, has the newest membership, and lags little enough to be promoted
      * @param reconnected whether the peer has reconnected and has acknowledged nothing since, so that {@code match} may
-     *     be out of date. Always false in a report from release 0.3.0
+     *     be out of date
      */
     public record Peer(
             LogIndex match, boolean reachable, boolean needsSnapshot, boolean caughtUp, boolean reconnected) {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param lastMillis the time of the replica's last write, in Unix milliseconds; 0 if there was none
  * @param membership the members of the Raft group at the end of the log; {@link Membership#NONE} if they are not known
- * @param turns null from release 0.3.0
+ * @param turns how far the replica has followed its table's coordinator; null if that is unknown
  */
 public record ReplicaEnd(
         SlotRange slots,

@@ -26,27 +26,27 @@ class ClusterVersionFileTest {
     }
 
     @Test
-    void aDirectoryOfVersionTwoIsRejectedWithAdviceBeforeAnythingIsWritten() throws IOException {
-        ClusterVersionFile.raise(dir, 2);
+    void aDirectoryOfVersionThreeIsRejectedWithAdviceBeforeAnythingIsWritten() throws IOException {
+        ClusterVersionFile.raise(dir, 3);
         assertThatThrownBy(() -> DataDirectory.open(dir, Optional.empty()))
                 .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("too new for the data directory " + dir + ", which has cluster version 2")
-                .hasMessageContaining("Finalize the upgrade with release 0.3.0 first")
+                .hasMessageContaining("too new for the data directory " + dir + ", which has cluster version 3")
+                .hasMessageContaining("Finalize the upgrade with release 0.4.0 first")
                 .hasMessageContaining("'aitta upgrade finalize'");
         assertThat(dir.toFile().list()).containsExactly("cluster-version");
-        assertThat(dir.resolve("cluster-version")).hasContent("2");
+        assertThat(dir.resolve("cluster-version")).hasContent("3");
     }
 
     @Test
     void theCachedTopologyDecidesOnlyIfTheFileIsMissing() throws IOException {
         ClusterVersionFile.requireSupportedIfMissing(dir, Optional::empty);
         ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(Release.CURRENT.minVersion()));
-        assertThatThrownBy(() -> ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(2)))
-                .hasMessageContaining("Finalize the upgrade with release 0.3.0 first");
+        assertThatThrownBy(() -> ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(3)))
+                .hasMessageContaining("Finalize the upgrade with release 0.4.0 first");
 
         // A node crashed after it had raised the file, and before it had cached the finalized topology.
         ClusterVersionFile.raise(dir, Release.CURRENT.minVersion());
-        ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(2));
+        ClusterVersionFile.requireSupportedIfMissing(dir, () -> Optional.of(3));
     }
 
     @Test

@@ -192,12 +192,10 @@ class SettingsTest {
     }
 
     @Test
-    void longKeysWaitForTheUpgradeUnlessTheyAreConfigured() {
-        var auto = Settings.of(Map.of()).limits();
-        assertThat(List.of(auto.maxKeyBytes(3), auto.maxKeyBytes(4))).containsExactly(1 << 10, 8 << 10);
+    void keysMayHaveEightKibibytesUnlessTheLimitIsConfigured() {
+        assertThat(Settings.of(Map.of()).limits().maxKeyBytes()).isEqualTo(8 << 10);
         var configured = Settings.of(Map.of("aitta.limits.key-bytes", "2 KiB")).limits();
-        assertThat(List.of(configured.maxKeyBytes(3), configured.maxKeyBytes(4)))
-                .containsOnly(2 << 10);
+        assertThat(configured.maxKeyBytes()).isEqualTo(2 << 10);
     }
 
     @Test

@@ -222,7 +222,9 @@ class BoundedAttemptsTest {
     void aRerunWithoutNewLocksKeepsItsTimeAndItsRandomNumbers() {
         chaseFields();
 
-        table.run(script("return redis.call('hget', 'h', redis.call('time')[2] .. math.random(1000000))"));
+        var request = Commands.request(
+                Commands.script("return redis.call('hget', 'h', redis.call('time')[2] .. math.random(1000000))"));
+        table.run(Commands.write(DataCommands.withSeed(request.toBuilder(), 1).build()));
 
         assertThat(lastTurn().reruns())
                 .as("one for the key, and one for the field")

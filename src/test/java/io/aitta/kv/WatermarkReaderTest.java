@@ -180,11 +180,7 @@ class WatermarkReaderTest {
     }
 
     @Test
-    void computationsUndeclaredKeysAndUnfinishedUpgradesKeepTheCoordinator() {
-        var old = Commands.read(command("mget", "a", "b")).toBuilder();
-        old.getRedisBuilder().getTableBuilder().setClusterVersion(3);
-
-        assertThat(DividedRead.of(old.build(), SLOTS)).isNull();
+    void computationsAndUndeclaredKeysKeepTheCoordinator() {
         assertThat(divide("sinter", "a", "b")).isNull();
         assertThat(divide("sort_ro", "a", "by", "{a}*")).isNull();
         assertThat(divide("dbsize")).isNull();

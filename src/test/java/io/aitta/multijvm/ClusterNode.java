@@ -43,10 +43,7 @@ final class ClusterNode extends TestNode {
         var all = new HashMap<String, String>();
         all.put("pekko.remote.artery.advanced.tcp.outbound-client-hostname", host());
         // On a busy machine, any garbage collection can be long, and `aitta check` would report that pause for minutes.
-        // Release 0.3.0 rejects the setting.
-        if (previousJar.isEmpty()) {
-            all.put("aitta.metrics.long-gc-pause", "1h");
-        }
+        all.put("aitta.metrics.long-gc-pause", "1h");
         settings.stream().map(setting -> setting.split("=", 2)).forEach(parts -> all.put(parts[0], parts[1]));
         var jvm = runsAnotherRelease()
                 ? jvmOptions.or(() -> Cluster.Plan.forked(1).jvm())

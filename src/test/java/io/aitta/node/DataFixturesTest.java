@@ -257,16 +257,16 @@ class DataFixturesTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aDirectoryOfClusterVersionTwoIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
-        Path data = unzip(ReleaseFixtures.of("0.2.0").resolve("data.zip"), dir.resolve("data"));
+    void aDirectoryOfClusterVersionThreeIsRejectedUnchanged(boolean hasVersionFile) throws IOException {
+        Path data = unzip(ReleaseFixtures.of("0.3.0").resolve("data.zip"), dir.resolve("data"));
         if (!hasVersionFile) {
             Files.delete(data.resolve("cluster-version"));
         }
         var before = contentOf(data);
         assertThatThrownBy(() -> start(dir, data).close())
                 .isInstanceOf(ResourceUnavailableException.class)
-                .hasMessageContaining("has cluster version 2")
-                .hasMessageContaining("Finalize the upgrade with release 0.3.0 first");
+                .hasMessageContaining("has cluster version 3")
+                .hasMessageContaining("Finalize the upgrade with release 0.4.0 first");
         assertThat(contentOf(data)).isEqualTo(before);
     }
 

@@ -210,7 +210,7 @@ final class RandomCommands {
         String name = "n" + random.nextInt(9);
         return NodeInfo.unregistered(
                         new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4))
-                .withRelease(new Release("r", 3, random.nextInt(8) == 0 ? 3 : 5));
+                .withRelease(new Release("r", 4, random.nextInt(8) == 0 ? 4 : 5));
     }
 
     private NodeId node() {

@@ -23,11 +23,11 @@ class TopologyViewTest {
     }
 
     @Test
-    void aTopologyOfVersionOneIsReportedWithAdviceAndNotUsed() {
-        view.offer(at(1, "c").toBuilder().setClusterVersion(2).build());
+    void aTopologyOfVersionThreeIsReportedWithAdviceAndNotUsed() {
+        view.offer(at(1, "c").toBuilder().setClusterVersion(3).build());
         assertThat(view.current()).isSameAs(Topology.EMPTY);
         assertThat(view.whenUnsupported().toCompletableFuture().getNow(""))
-                .contains("too new for the cluster", "with release 0.3.0 first", "'aitta upgrade finalize'");
+                .contains("too new for the cluster", "with release 0.4.0 first", "'aitta upgrade finalize'");
     }
 
     @Test

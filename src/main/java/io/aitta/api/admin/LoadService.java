@@ -112,7 +112,7 @@ record LoadService(
         now.load(request.getTable()).map(LoadService::messageOf).ifPresent(response::setLoad);
         int ofTable = response.getTable().getOptions().getMaxValueBytes();
         response.getLimitsBuilder()
-                .setKeyBytes(limits.maxKeyBytes(now.clusterVersion()))
+                .setKeyBytes(limits.maxKeyBytes())
                 .setValueBytes(ofTable > 0 ? Math.min(ofTable, limits.valueBytes()) : limits.valueBytes())
                 .setNameBytes(limits.valueBytes())
                 .setRequestBytes(limits.requestBytes());
@@ -162,12 +162,11 @@ record LoadService(
 
     @Override
     public CompletionStage<ChangeResponse> finishLoad(FinishLoadRequest request) {
-        int version = view.current().clusterVersion();
         var settings = TableSettings.newBuilder()
                 .setName(request.getTable())
                 .setIsDefault(request.getTable().equals(NumberedDatabases.FIRST))
-                .setClusterVersion(version)
-                .setMaxKeyBytes(limits.maxKeyBytes(version))
+                .setClusterVersion(view.current().clusterVersion())
+                .setMaxKeyBytes(limits.maxKeyBytes())
                 .setMaxValueBytes(limits.valueBytes())
                 .setMaxNameBytes(limits.valueBytes())
                 .setMaxRequestBytes(limits.requestBytes())

@@ -53,7 +53,7 @@ public record BatchService(
 
     public CompletionStage<MultiGetResponse> multiGet(MultiGetRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
-        checkKeys(request.getKeysList(), table);
+        checkKeys(request.getKeysList());
         var freshness =
                 ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
         return new MultiRead(request.getKeysList(), freshness, call).run(table);
@@ -65,7 +65,7 @@ public record BatchService(
         long total = 0;
         for (int i = 0; i < request.getEntriesCount(); i++) {
             KeyValue entry = request.getEntries(i);
-            checks.key(entry.getKey(), "entries[" + i + "].key", table);
+            checks.key(entry.getKey(), "entries[" + i + "].key");
             checks.value(entry.getValue(), "entries[" + i + "].value", table);
             total += entry.getKey().size()
                     + entry.getValue().size()
@@ -114,7 +114,7 @@ public record BatchService(
 
     public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-        checkKeys(request.getKeysList(), table);
+        checkKeys(request.getKeysList());
         var writes = new ArrayList<Write>();
         for (int i = 0; i < request.getKeysCount(); i++) {
             ByteString key = request.getKeys(i);
@@ -130,11 +130,11 @@ public record BatchService(
                 });
     }
 
-    private void checkKeys(List<ByteString> keys, TableRoutes table) {
+    private void checkKeys(List<ByteString> keys) {
         checks.count(keys.size(), "keys");
         long total = 0;
         for (int i = 0; i < keys.size(); i++) {
-            checks.key(keys.get(i), "keys[" + i + "]", table);
+            checks.key(keys.get(i), "keys[" + i + "]");
             total += keys.get(i).size();
         }
         checks.total(total);

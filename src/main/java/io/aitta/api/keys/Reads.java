@@ -69,7 +69,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
             boolean omitsBytes,
             BiFunction<ResponseHeader, Optional<Value>, R> toResponse) {
         TableRoutes table = routing.now().table(tableName);
-        checks.key(key, "key", table);
+        checks.key(key, "key");
         byte[] bytes = key.toByteArray();
         var freshness = ReadFreshness.of(consistency, maxStalenessMillis, header, table);
         return new PartitionRequest.Read<>(

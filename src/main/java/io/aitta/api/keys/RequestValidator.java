@@ -21,12 +21,12 @@ import org.jspecify.annotations.Nullable;
 public record RequestValidator(LimitSettings limits) {
     private static final int CLIENT_ID_BYTES = 16;
 
-    public void key(ByteString key, String field, TableRoutes table) {
+    public void key(ByteString key, String field) {
         if (key.isEmpty()) {
             throw ApiException.inField(ErrorReason.EMPTY_KEY, field, "a key has at least one byte");
         }
         atMost(
-                limits.maxKeyBytes(table.clusterVersion()),
+                limits.maxKeyBytes(),
                 key.size(),
                 ErrorReason.KEY_TOO_LARGE,
                 field,

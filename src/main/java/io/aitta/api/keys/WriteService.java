@@ -55,7 +55,7 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
     private record Checks(RequestValidator validator, TableRoutes table) implements GrpcWrite.Checks {
         @Override
         public void key(ByteString key, String field) {
-            validator.key(key, field, table);
+            validator.key(key, field);
         }
 
         @Override

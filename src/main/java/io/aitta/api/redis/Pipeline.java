@@ -13,7 +13,6 @@ import io.aitta.api.redis.cluster.ReplicationView;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.api.redis.resp.Output;
 import io.aitta.api.redis.resp.ReplyWriter;
-import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -238,9 +237,7 @@ final class Pipeline {
         }
         for (Fragment fragment : plan.fragments()) {
             fragment.run = run;
-            fragment.joinsOtherPartitions = fragment.isRead()
-                    && client.levelOfKeyReads() == ReadLevel.STRONG
-                    && Feature.WATERMARK_READS.isEnabledAt(fragment.table.clusterVersion());
+            fragment.joinsOtherPartitions = fragment.isRead() && client.levelOfKeyReads() == ReadLevel.STRONG;
             if (fragment.mayWrite()) {
                 client.beginWrite();
             }

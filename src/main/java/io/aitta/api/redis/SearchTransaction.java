@@ -1,7 +1,6 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
-import io.aitta.common.Feature;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SearchReply;
@@ -33,10 +32,6 @@ final class SearchTransaction {
         }
         commands.forEach(services.permissions()::admit);
         var table = exec.table();
-        RedisException.requireEnabled(
-                Feature.SEARCH_TRANSACTIONS,
-                table.clusterVersion(),
-                commands.get(0).word(0) + " in MULTI");
         services.permissions().takeQuota(exec.client.table, commands);
         commands.forEach(services.monitors()::show);
         services.monitors().show(exec);

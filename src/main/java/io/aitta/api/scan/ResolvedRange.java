@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 record ResolvedRange(KeySpan span, @Nullable ByteString tag, SlotRange slots, int checksum) {
     /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
     static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
-        int maxBytes = limits.maxKeyBytes(table.clusterVersion());
+        int maxBytes = limits.maxKeyBytes();
         checkSize(range.getPrefix(), "prefix", maxBytes);
         checkSize(range.getTag(), "tag", maxBytes);
         checkSize(range.getStart(), "start", maxBytes);

@@ -33,7 +33,7 @@ public record WatchService(ChangeAccess changes, Routing routing, RequestValidat
         boolean isKey = request.hasKey();
         var name = isKey ? request.getKey() : request.getPrefix();
         if (isKey || !name.isEmpty()) {
-            checks.key(name, isKey ? "key" : "prefix", table);
+            checks.key(name, isKey ? "key" : "prefix");
         }
         boolean isInOne = isKey || KeyHash.tagOf(name.toByteArray()).isPresent();
         var slots = isInOne ? SlotRange.ofKey(name.toByteArray()) : SlotRange.ALL;

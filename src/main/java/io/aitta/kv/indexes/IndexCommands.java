@@ -6,7 +6,6 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.indexes.DocumentDeletion.Position;
@@ -61,7 +60,7 @@ public final class IndexCommands {
         add(registry, "ft.alter", -5, GROW, IndexCommands::alter);
         add(registry, "ft.dropindex", -2, SHRINK, IndexCommands::drop);
         add(registry, "ft.drop", -2, SHRINK, IndexCommands::drop);
-        add(registry.since(Feature.STEPWISE_DROP), "ft._dropstep", -2, SHRINK, IndexCommands::dropStep);
+        add(registry, "ft._dropstep", -2, SHRINK, IndexCommands::dropStep);
         add(registry, "ft.aliasadd", 3, GROW, call -> setAlias(call, false));
         add(registry, "ft.aliasupdate", 3, GROW, call -> setAlias(call, true));
         add(registry, "ft.aliasdel", 2, SHRINK, IndexCommands::deleteAlias);
@@ -88,7 +87,6 @@ public final class IndexCommands {
     private static Action create(Invocation call) {
         var name = name(call, 1);
         var arguments = checked(call.from(2));
-        requireEnabled(call, arguments);
         return keys -> {
             if (!keys.slots().equals(SlotRange.ALL)
                     || IndexRows.get(keys.rows(), IndexRows.SEAL).isPresent()) {
@@ -99,16 +97,6 @@ public final class IndexCommands {
             define(keys, name, arguments);
             return Replies.OK;
         };
-    }
-
-    /** Every replica parses the definition, also one of an older release. */
-    private static void requireEnabled(Invocation call, List<ByteString> definition) {
-        for (var field : SchemaParser.parse(definition).fields()) {
-            if (field.type() == SchemaField.Type.VECTOR && field.vector().hasDoubles()) {
-                RedisException.requireEnabled(
-                        Feature.FLOAT64_VECTORS, call.table().getClusterVersion(), "TYPE FLOAT64");
-            }
-        }
     }
 
     private static Action alter(Invocation call) {
@@ -132,7 +120,6 @@ public final class IndexCommands {
                     .equals(fields)) {
                 throw new RedisException("Invalid field type for field `" + call.text(4) + "`");
             }
-            requireEnabled(call, arguments);
             define(keys, name, checked(arguments));
             return Replies.OK;
         };

@@ -259,7 +259,7 @@ public final class MoveSteps {
                     || isRemovedBy(remove, move, partition)
                     || move != null && isLost;
         } else if (command instanceof ReplicaCommand.Recover recover) {
-            // Release 0.3.0 may send the command to several survivors. Each would become a group of its own.
+            // With several survivors, each would become a group of its own.
             return partition.recovering() && partition.voters().equals(List.of(recover.primary()));
         }
         Invariant.checkKind(

@@ -37,7 +37,7 @@ public sealed interface ReplicaCommand {
      * survivor. It makes itself the whole group, and starts an election. The new recovery epoch is later than that of
      * {@code term}. Data that only other replicas had is lost.
      *
-     * @param survivors only for release 0.3.0, whose nodes compare the list with the voters in their topology
+     * @param survivors is not read, but is part of the message in release 0.4.0
      */
     record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors) implements ReplicaCommand {
         public static Recover of(PartitionId partition, NodeId survivor, Term term) {

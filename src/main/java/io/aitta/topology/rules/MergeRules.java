@@ -29,7 +29,6 @@ final class MergeRules {
     private MergeRules() {}
 
     static TopologyBuilder apply(Topology topology, AlterTableRequest alter, ByAdmin now) {
-        Validation.requireFeature(topology, Feature.TABLE_MERGE, "merge");
         checkFields(alter);
         MergeStep step = alter.getMerge();
         TableInfo table = Validation.table(topology, alter.getName());

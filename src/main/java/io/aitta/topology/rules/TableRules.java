@@ -3,7 +3,6 @@ package io.aitta.topology.rules;
 import static io.aitta.topology.rules.Descriptions.count;
 import static java.util.Objects.requireNonNull;
 
-import io.aitta.common.Feature;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Zones;
@@ -101,7 +100,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it needs a table of one partition that splits only on command, because a split drops the index");
-        checkOptions(topology, create.getOptions());
+        checkOptions(create.getOptions());
         int replicas = create.hasReplicas() ? create.getReplicas() : now.defaultReplicas();
         var table = new TableInfo(name, topology.epoch().next(), partitions, replicas)
                 .withOptions(create.getOptions())
@@ -165,7 +164,7 @@ final class TableRules {
                 ErrorReason.BAD_OPTION,
                 "options.ordered_index",
                 "it is fixed when a table is created; export the keys into a new table");
-        checkOptions(topology, alter.getOptions());
+        checkOptions(alter.getOptions());
         TableInfo table = Validation.table(topology, alter.getName());
         TableInfo altered = table.withOptions(alter.getOptions());
         var next = topology.toBuilder();
@@ -186,9 +185,8 @@ final class TableRules {
      * Validates table options. The upper limit of {@code max_value_bytes} is a node setting, so it is not checked here,
      * but by the node that receives the request.
      */
-    private static void checkOptions(Topology topology, TableOptions options) {
+    private static void checkOptions(TableOptions options) {
         if (options.hasPipelineOrder()) {
-            Validation.requireFeature(topology, Feature.PIPELINE_ORDER, "options.pipeline_order");
             Validation.rejectField(
                     options.getPipelineOrder() == PipelineOrder.UNRECOGNIZED || options.getPipelineOrderValue() == 0,
                     ErrorReason.BAD_OPTION,

@@ -72,7 +72,6 @@ class RestoredOptionsTest extends BackupFixture {
         assertThat(warnings).first().asString().contains("table 't'", "keyspace_events was 'Ex'");
     }
 
-    /** Release 0.3.0 rejects a backup with an option that it does not know. */
     @Test
     void aBackupHasNoPipelineOrderUnlessItWasSet() throws IOException {
         createTable("t", 1);

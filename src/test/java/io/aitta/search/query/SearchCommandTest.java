@@ -3,7 +3,6 @@ package io.aitta.search.query;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.aitta.kv.MemoryRedis;
 import io.aitta.kv.indexes.Schema;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.search.fields.QueryBudget;
@@ -242,18 +241,6 @@ class SearchCommandTest {
                 .hasToString("[1, k2, [d, 1.0000000002]]");
         assertThat(fixture.keys("@v:[VECTOR_RANGE 1.0000000005 $q]", "PARAMS", 2, "q", zero))
                 .containsExactly("k1", "k2");
-    }
-
-    @Test
-    void vectorsOfDoublesNeedAFinalizedUpgrade() {
-        var redis = new MemoryRedis();
-        String field = " v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2";
-        redis.table.setClusterVersion(3);
-        redis.call("ft.create old SCHEMA t TAG");
-        assertThat(redis.call("ft.create i SCHEMA" + field)).asString().contains("needs cluster version 4");
-        assertThat(redis.call("ft.alter old SCHEMA ADD" + field)).asString().contains("needs cluster version 4");
-        redis.table.setClusterVersion(4);
-        assertThat(redis.call("ft.create i SCHEMA" + field)).hasToString("OK");
     }
 
     /** The documents have the lengths and frequencies for which redis-py's tests expect the first four scores. */

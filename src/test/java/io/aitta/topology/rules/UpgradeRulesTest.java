@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.Release;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.PipelineOrder;
 import io.aitta.topology.Rejection;
 import io.aitta.topology.Topology;
 import io.aitta.topology.TopologyCommand.BootstrapCluster;
@@ -43,20 +42,6 @@ class UpgradeRulesTest {
                 new BootstrapCluster("c", nodes, List.of(id("n1")), 1, CreateTableRequest.getDefaultInstance(), 1);
         var first = (Decision.Changed) TopologyState.decide(Topology.EMPTY, bootstrap);
         assertThat(first.next().clusterVersion()).isEqualTo(5);
-    }
-
-    @Test
-    void thePipelineOrderNeedsVersion4() {
-        var nodes = List.of(start("n1", new Release("0.3.0", 2, 3)).node());
-        var bootstrap =
-                new BootstrapCluster("c", nodes, List.of(id("n1")), 1, CreateTableRequest.getDefaultInstance(), 1);
-        var old = ((Decision.Changed) TopologyState.decide(Topology.EMPTY, bootstrap)).next();
-        var create = CreateTableRequest.newBuilder().setName("t");
-        create.getOptionsBuilder().setPipelineOrder(PipelineOrder.PIPELINE_ORDER_PARTITION);
-
-        assertThat(AdminRules.invalidField(old, create.build()).orElseThrow().message())
-                .contains("needs cluster version 4");
-        assertThat(AdminRules.invalidField(cluster.topology(), create.build())).isEmpty();
     }
 
     @Test

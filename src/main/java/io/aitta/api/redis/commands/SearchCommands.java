@@ -7,7 +7,6 @@ import io.aitta.api.redis.Fragment;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
-import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.indexes.IndexCommands;
 import io.aitta.kv.redis.RedisException;
@@ -37,7 +36,6 @@ final class SearchCommands {
     /** FT.DROPINDEX and FT.DROP. Documents are deleted by a series of writes, each of which has its own deadline. */
     static Plan drop(Request request) {
         return IndexCommands.deletesDocuments(request)
-                        && Feature.STEPWISE_DROP.isEnabledAt(request.table().clusterVersion())
                 ? dropStep(request, List.of(request.bytes(1)))
                 : CommandPlanner.plan(request, DataCommands.named(request.command.name()));
     }

@@ -25,7 +25,7 @@ public sealed interface Query
 
     record Count(Selection selection) implements Query {}
 
-    /** Stored rows, for a load. Since cluster version 5. */
+    /** Stored rows, for a load. */
     record Run(RunRequest request) implements Query {}
 
     /**
@@ -46,7 +46,7 @@ public sealed interface Query
     record Release(String snapshot) implements Query {}
 
     /**
-     * A command that needs a search index, such as FT.SEARCH. Since cluster version 3.
+     * A command that needs a search index, such as FT.SEARCH.
      *
      * @param arguments the command's name in lower case, and its arguments
      * @param isResp3 whether the reply takes the form that Redis uses in RESP3
@@ -58,7 +58,7 @@ public sealed interface Query
 
         /**
          * Searches of one index that read the same snapshot. The reply is the array of their replies. The arguments are
-         * "exec", and for each command the number of its words and those words. Since cluster version 4.
+         * "exec", and for each command the number of its words and those words.
          */
         public static Search transaction(List<List<ByteString>> commands, boolean isResp3, int maxReplyBytes) {
             var arguments = new ArrayList<>(List.of(EXEC));

@@ -161,7 +161,10 @@ public final class MemoryBudget {
                 .with("limit", "aitta.limits.memory");
     }
 
-    /** No client gets this error. Its status keeps it out of the warnings and of the metrics for failures of the node. */
+    /**
+     * The error for a request whose client has disconnected. It is CANCELLED, so that it is neither logged as a warning
+     * nor counted as a failure of the node.
+     */
     private static ApiException disconnected() {
         return new ApiException(
                 Code.CANCELLED,

@@ -200,7 +200,8 @@ public final class RequestContext {
         if (undeclared != null) {
             keys.add(undeclared);
         }
-        // More partitions never take a request off the coordinator. Only the pipeline order can.
+        // A request that crosses partitions now does so after any further split, so record all slots for it. The
+        // exception is a run of pipelined writes, whose route depends on the table's pipeline order.
         var routedBy = hasCrossed && run == null ? SlotRange.ALL : ofKeys;
         return new RoutingSample(nameWithScript(), routedBy, run, keys.suggestedTag());
     }

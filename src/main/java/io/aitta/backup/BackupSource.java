@@ -30,7 +30,7 @@ public interface BackupSource {
     /** The cluster time, which change timestamps are based on. The local clock may differ. */
     Instant now();
 
-    /** The local monotonic clock, by which a step of the cluster's clock is told from the passing of time. */
+    /** The local monotonic clock, by which a jump of the cluster's clock is distinguished from the passing of time. */
     default long nanoTime() {
         return System.nanoTime();
     }

@@ -69,14 +69,16 @@ final class CutAligner {
             file.extendTo(head);
             return Outcome.SPLIT;
         } else if (head.getNewestTurn().equals(end.getNewestTurn())) {
-            // A partition gets the changes of a turn together with the number of a later turn, so it has got none.
+            // A write set always arrives with the number of a later turn. The partition's newest turn is unchanged, so
+            // the partition has applied no write set since the file's end.
             return Outcome.ALIGNED;
         }
         var beyond = file.firstIndexOf(
                 change -> Turns.isBeyond(change, horizon), head.getPosition().getIndex());
         var cut = head.toBuilder();
         if (beyond.isPresent()) {
-            // The file then lacks turns that the head has, so a later attempt must not skip it.
+            // The file is cut before the head, so it must not record the head's newest turn. Otherwise the comparison
+            // above would treat the file as aligned in a later attempt.
             cut.clearNewestTurn()
                     .getPositionBuilder()
                     .setIndex(beyond.getAsLong() - 1)

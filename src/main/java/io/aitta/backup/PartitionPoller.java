@@ -148,7 +148,8 @@ final class PartitionPoller implements AutoCloseable {
         var live = requests.size() > maxAlwaysRead ? liveState(requests) : Map.<Id, Partition>of();
         var due = new ArrayList<Request>();
         for (Request request : requests) {
-            // The reports have no fingerprints, so each partition is read at least once.
+            // Read each partition at least once, even an idle one: only a read compares fingerprints, and so detects
+            // another history.
             Partition state = lastReads.containsKey(request.id()) ? live.get(request.id()) : null;
             if (state != null && !locked.contains(request.id()) && endsAt(state, request.after())) {
                 var stream = request.streamTo(request.after(), Map.of(), 0);

@@ -69,7 +69,7 @@ public record TableSwitch(
                 .findFirst();
     }
 
-    /** The start of a sentence. */
+    /** Describes the switch, as the beginning of a sentence in a message. */
     public String describe() {
         return "table '" + table + "' was " + (replaces ? "replaced by a merge, " : "created by ")
                 + "a restore or an import after " + Instant.ofEpochMilli(fromMillis);

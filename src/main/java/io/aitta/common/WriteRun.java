@@ -15,7 +15,10 @@ public record WriteRun(List<SlotRange> slots) {
     /** A turn of the coordinator takes about as long as three writes in a row. */
     public static final int MAX_GROUPS = 3;
 
-    /** So many random keys stay within {@link #MAX_GROUPS}, even in two partitions, only once in four million runs. */
+    /**
+     * How many writes of a run are kept for estimates. More would rarely change the result: even with two partitions,
+     * this many random keys form at most {@link #MAX_GROUPS} groups in only one of four million runs.
+     */
     private static final int MAX_KEPT = 32;
 
     /** Summarizes a run for later estimates. Empty if it needs no coordinator however the table is split. */

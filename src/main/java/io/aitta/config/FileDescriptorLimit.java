@@ -39,7 +39,10 @@ public final class FileDescriptorLimit {
         return share(wanted, 8);
     }
 
-    /** How many files of the store, and how many of the journal, are kept open in case they are deleted. Half of the last eighth. */
+    /**
+     * How many files of the store, and how many of the journal, are kept open so that they can be restored if they are
+     * deleted. Each of the two gets 1/32 of the available descriptors.
+     */
     public static int forRestoring() {
         return share(Integer.MAX_VALUE, 32);
     }

@@ -31,7 +31,10 @@ final class Attempts {
      */
     private static final int SLOW_SCRIPT_DIVISOR = 20;
 
-    /** A rejection is committed before it is sent. It gets a tenth of the client's remaining time for that, up to this. */
+    /**
+     * The maximum time that is reserved before the client's deadline for committing a timeout error, which cannot be
+     * sent until it is committed. The reserve is a tenth of the client's remaining time, up to this limit.
+     */
     private static final long MAX_COMMIT_NANOS = 500_000_000;
 
     final TurnOperation operation;
@@ -48,7 +51,10 @@ final class Attempts {
     private boolean isSlowScript;
     private long attemptBegunNanos;
 
-    /** The time that the rolled-back attempts have earned by changing rows, as far as they have used that time. */
+    /**
+     * A script's time limit grows with each row that it changes. This is that extra time for the rolled-back attempts,
+     * each capped at the attempt's duration.
+     */
     private long earnedNanos;
 
     /** @param deadlineNanos when the client stops waiting, on the clock of {@code limit}; empty if unknown */
@@ -63,7 +69,7 @@ final class Attempts {
 
     /** Begins an attempt, and returns its limits. */
     MeteredRows.Allowance begin(boolean isWaiting) {
-        // The wrong guesses of rows, those of locks, and the miss that locks the table.
+        // At most `guesses` attempts miss rows, as many miss locks, and one more miss makes the turn lock the table.
         Invariant.check(misses <= 2 * guesses + 1, "an operation is attempted %d times", misses + 1);
         attemptBegunNanos = limit.clock().getAsLong();
         var whole = allowance();
@@ -96,7 +102,8 @@ final class Attempts {
         misses++;
         lockMisses += isOfLock ? 1 : 0;
         earnedNanos += Math.min(earnedByAttempt, limit.clock().getAsLong() - attemptBegunNanos);
-        // A slow script cannot afford to miss a lock at the end of its next attempt.
+        // A slow script locks the table at its first missed lock, because it would have no time to run again after
+        // another.
         locksTable |= lockMisses > (isSlowScript ? 0 : guesses)
                 || guessingNanosLeft() <= 0 && (lockMisses > 0 || Operations.hasScript(operation.operation()));
     }
@@ -107,8 +114,9 @@ final class Attempts {
     }
 
     /**
-     * The time for the next trial, which leaves half of the guessing time for fetching rows; not positive if there is no trial.
-     * If slow round trips have used up the guessing time, a short trial still runs, because it may save hundreds of them.
+     * The time limit of the next trial; not positive if no trial should run. It is half of {@link #guessingNanosLeft},
+     * which leaves the other half for fetching rows. A short trial runs even if that time is used up, because one trial
+     * may save hundreds of round trips.
      */
     long trialNanos() {
         return isSlowScript ? 0 : Math.max(guessingNanosLeft() / 2, nanosLeft(0) / SLOW_SCRIPT_DIVISOR);

@@ -169,7 +169,7 @@ public final class Coordinator {
     /** Ends an evaluated turn without effect, because the log takes no entry now. */
     public void abort() {
         Invariant.check(isEvaluated(), "a turn is aborted that is not evaluated");
-        // The sessions in memory have the outcomes of the turn.
+        // Drop the cached write sessions: they contain the outcomes of this turn, which will never be logged.
         close();
         sessions = null;
         participants.committed(Map.of());

@@ -7,8 +7,9 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rows that a turn has received from the partitions, and which absences it knows. The rows are locked, so they
- * stay valid until the turn ends, and a row that was evicted can be fetched again. Not thread-safe.
+ * A cache of the rows that a turn has fetched from the partitions. It also records which rows and ranges are known to
+ * be empty. The rows are locked, so they stay valid until the turn ends, and an evicted row can be fetched again. Not
+ * thread-safe.
  */
 final class FetchedRows {
 
@@ -20,7 +21,7 @@ final class FetchedRows {
     /** The heap that a row takes beyond its key and its value: a tree entry and two array headers. */
     private static final int ROW_OVERHEAD = 80;
 
-    /** Several responses fit, however low the size limit of requests is. */
+    /** Large enough for several responses, even if the size limit of requests is very low. */
     private static final long MIN_CAPACITY_BYTES = 8 << 20;
 
     /** How far a visit has come. */
@@ -28,14 +29,17 @@ final class FetchedRows {
         /** @param isStopped whether the visitor has stopped the iteration before the end of the range */
         record Ended(boolean isStopped) implements Visit {}
 
-        /** The visitor wants more, and the rows from {@code from} to {@code to} are not all known. */
+        /** The iteration cannot continue until the rows from {@code from} to {@code to} have been fetched. */
         record Missing(byte[] from, byte[] to) implements Visit {}
     }
 
     /** Rows, or {@link #ABSENT}. An eviction replaces the map, so that a visit in progress keeps its rows. */
     private TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
 
-    /** The ranges of which all rows are known, from key (inclusive) to value (exclusive). They never touch. */
+    /**
+     * The ranges of which all rows are known, from key (inclusive) to value (exclusive). Adjacent or overlapping ranges
+     * are merged.
+     */
     private final TreeMap<byte[], byte[]> ranges = new TreeMap<>(ORDER);
 
     private long heapBytes;

@@ -6,9 +6,11 @@ import java.util.OptionalLong;
  * Decides whether the coordinator waits a moment for its next batch before it releases the locks of a committed turn.
  *
  * <p>Under load, a lane sends its next batch as soon as it has the outcomes of the previous one. If the coordinator
- * waits for that batch, one lock request delivers the write set and takes the new locks. Otherwise each partition commits two entries in
- * a row. But if no batch comes, requests for the locked keys have waited in vain. So the coordinator lingers only after a
- * series of quick batches, and each disappointment doubles the length that the series must have. Not thread-safe.
+ * waits for that batch, one lock request delivers the write set and takes the new locks. Otherwise each partition
+ * commits two entries in a row. But if no batch comes, requests for the locked keys have waited in vain. So the
+ * coordinator lingers only after {@link #requiredSeries} consecutive batches have arrived quickly. This threshold backs
+ * off exponentially: it doubles whenever a wait times out without a batch, and is halved again after 64 successful
+ * waits in a row. Not thread-safe.
  */
 final class Linger {
 
@@ -19,7 +21,10 @@ final class Linger {
 
     private static final int MIN_SERIES = 2;
 
-    /** A client that always reads its keys after a series of transactions waits in at most one of this many turns. */
+    /**
+     * The maximum of {@link #requiredSeries}. It bounds the worst case, a client that reads the locked keys just when
+     * the coordinator starts to linger: that client is delayed at most once in this many turns.
+     */
     private static final int MAX_SERIES = 128;
 
     private int requiredSeries = MIN_SERIES;
@@ -43,7 +48,7 @@ final class Linger {
     }
 
     void onBatch(long nowNanos) {
-        // A late batch that finds the lock requests still held back has been worth the wait.
+        // While the coordinator is still lingering, even a late batch counts as quick, because it saves a lock request.
         boolean isQuick = committedNanos.isPresent() && (series >= requiredSeries || isEarly(nowNanos));
         series = isQuick ? series + 1 : 0;
         committedNanos = OptionalLong.empty();

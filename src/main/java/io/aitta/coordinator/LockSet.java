@@ -28,8 +28,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one turn holds in one partition, and what it still needs from there. Needs are added only while the turn waits
- * for nothing. They are then met by at most one lock request, followed by any number of reads. Only {@link #proceed} and {@link #reportOutage} use the
+ * The locks that one turn holds in one partition, and the locks and rows that it still has to request there. Further
+ * locks and rows are recorded as needed only while no request is outstanding. They are then obtained by at most one
+ * lock request, followed by any number of reads. Only {@link #proceed} and {@link #reportOutage} use the
  * {@link Participant}, so a {@link WaitingAttempt} may call the other methods on its own thread. Not thread-safe.
  */
 final class LockSet {
@@ -92,7 +93,10 @@ final class LockSet {
     /** Whether a read has found the {@link #outage}, and the participant has not been told yet. */
     private boolean hasUnreportedOutage;
 
-    /** Why the turn asks this partition for nothing more; null if it may. What the turn holds stays valid. */
+    /**
+     * Set once the partition is considered down. The turn then sends it no more requests, but can still use the locks
+     * and rows that it already has.
+     */
     private @Nullable Outage outage;
 
     LockSet(Participant participant, SlotRange slots, TurnNumber turn) {
@@ -180,7 +184,10 @@ final class LockSet {
         return isKnown;
     }
 
-    /** The first key of the session's operation must be needed too. */
+    /**
+     * Needs the stored outcome of an earlier attempt. The caller must also call {@link #needKey} for the operation's
+     * first key.
+     */
     boolean needSession(SessionRecord session) {
         boolean isKnown = knownOutcomes.containsKey(session);
         if (!isKnown) {
@@ -208,7 +215,8 @@ final class LockSet {
         if (!fetchesRows && pending != Pending.LOCKS) {
             pending = Pending.NOTHING;
         }
-        // A read may be large, or wait for the disk. It counts against the partition only once it has failed.
+        // A read in flight does not time out here, because it may be large or wait for the disk. Only a lock request,
+        // or a read that has already failed, can mark the partition as down.
         if ((pending == Pending.LOCKS || pending == Pending.RETRY) && nowNanos - sinceNanos > participant.waitNanos()) {
             participant.markDown("it has not responded for " + (nowNanos - sinceNanos) / 1_000_000 + " ms", nowNanos);
         }
@@ -239,12 +247,12 @@ final class LockSet {
         return new ReadRows(participant.id, lockIndex, rows.toRequest(turn, grantEpoch()));
     }
 
-    /** Adds the response to a read to the copy, unless the partition no longer holds the turn's locks. */
-    void receive(WantedRows.Read rows, Rows response, FetchedRows copy, long nowNanos) {
+    /** Adds the response to a read to the fetched rows, unless the partition no longer holds the turn's locks. */
+    void receive(WantedRows.Read rows, Rows response, FetchedRows fetched, long nowNanos) {
         if (response.getIsUnlocked()) {
             fail("a later coordinator has released the locks", nowNanos);
         } else {
-            wantedRows.receive(rows, response, copy);
+            wantedRows.receive(rows, response, fetched);
         }
     }
 
@@ -278,7 +286,7 @@ final class LockSet {
         wantedSessions.clear();
     }
 
-    void onGranted(LockRequest request, LockOutcome outcome, long index, FetchedRows copy) {
+    void onGranted(LockRequest request, LockOutcome outcome, long index, FetchedRows fetched) {
         Invariant.check(pending == Pending.LOCKS, "a partition grants locks that the turn does not wait for");
         locked.addAll(request.getKeysList());
         isAllLocked |= request.hasAll();
@@ -289,19 +297,19 @@ final class LockSet {
             knownOutcomes.put(request.getSessions(i), outcome.getKnownOutcomes(i));
         }
         for (var row : outcome.getRowsList()) {
-            copy.put(
+            fetched.put(
                     row.getKey().toByteArray(),
                     row.getRow().isEmpty() ? FetchedRows.ABSENT : row.getRow().toByteArray());
         }
         grant = outcome.toBuilder().clearRows().build();
         lockIndex = index;
         forgetWantedLocks();
-        wantedRows.removeKnown(copy);
+        wantedRows.removeKnown(fetched);
         pending = Pending.NOTHING;
     }
 
     /** @param rows null if the read has failed */
-    void onRead(ReadRows request, @Nullable Rows rows, FetchedRows copy, long nowNanos) {
+    void onRead(ReadRows request, @Nullable Rows rows, FetchedRows fetched, long nowNanos) {
         if (pending != Pending.ROWS || request != sent) {
             return;
         }
@@ -309,7 +317,7 @@ final class LockSet {
             pending = Pending.RETRY;
             retryAtNanos = nowNanos + Participant.MIN_PAUSE_NANOS;
         } else {
-            receive(requireNonNull(read), rows, copy, nowNanos);
+            receive(requireNonNull(read), rows, fetched, nowNanos);
             pending = Pending.NOTHING;
         }
     }

@@ -14,13 +14,14 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the coordinator's primary knows about one partition, from turn to turn. A partition has one lock request in flight, so
- * responses need no ordering. Every lock request carries the partition's write set until one is acknowledged (rule 4).
+ * What the coordinator's primary knows about one partition, from turn to turn. A partition has one lock request in
+ * flight, so responses need no ordering. Every lock request carries the partition's write set until one is acknowledged
+ * (rule 4 in docs/internals/transaction-protocol.md).
  */
 final class Participant {
 
     /**
-     * Requests that need a partition go without it until it responds again.
+     * The partition is considered down. Until it responds again, operations that need it are set aside or rejected.
      *
      * @param why completes the sentence "partition 3 is unavailable: "
      */
@@ -152,7 +153,8 @@ final class Participant {
                 && lockRequest.getTurn().equals(turn);
         if (isForWanted && outcome.getStatus() == LockOutcome.Status.MOVED
                 || outage != null && !SlotRanges.decode(outcome.getSlots()).equals(slots)) {
-            // The partition stays marked as locked, so lock requests without keys find out when the split is complete.
+            // markDown keeps the partition marked as locked, so it is sent empty lock requests. Their responses show
+            // when the split is complete.
             markDown("it is being split", nowNanos);
             pause(nowNanos);
             return false;

@@ -55,7 +55,10 @@ final class Participants {
         turn = turn.toBuilder().setCounter(turn.getCounter() + 1).build();
     }
 
-    /** Handles a partition's request for a lock request. Its locks may be those of an earlier primary's unfinished turn. */
+    /**
+     * Handles a partition's report that it has held its locks for too long, by scheduling a lock request that releases
+     * them. The locks may belong to an unfinished turn of an earlier primary.
+     */
     void onUnlockWanted(int partition) {
         of(partition).mayHoldLocksOf(0);
     }

@@ -24,7 +24,10 @@ final class RowFetcher {
     /** A small request gains nothing from reading ahead, which may have to skip the tombstones of a queue. */
     private static final int ROUND_TRIPS_BEFORE_READ_AHEAD = 16;
 
-    /** On each side. Reading this much takes about as long as a round trip, so a useless read-ahead doubles the cost. */
+    /**
+     * The rows to read ahead on each side of a missing row. Reading them takes about as long as a round trip, so a
+     * useless read-ahead at most doubles the cost of a fetch.
+     */
     private static final int READ_AHEAD_ROWS = 128;
 
     private static final int READ_AHEAD_BYTES = 32 << 10;
@@ -50,7 +53,7 @@ final class RowFetcher {
         this.claimMemory = claimMemory;
     }
 
-    /** Adds a locked row to the turn's copy. Returns false if the partition is down, or the time is up. */
+    /** Adds a locked row to the turn's fetched rows. Returns false if the partition is down, or the time is up. */
     boolean fetch(LockSet lockSet, byte[] rowKey) {
         var key = UnsafeByteOperations.unsafeWrap(rowKey);
         return send(
@@ -73,14 +76,16 @@ final class RowFetcher {
     /** The unknown locked rows just before {@code from}, and from {@code to} on. */
     private List<Range> readAhead(LockSet lockSet, byte[] from, byte[] to) {
         var ranges = new ArrayList<Range>(3);
-        // Useless rows must not displace the rows that a trial has found.
-        if (roundTrips.count(lockSet.participant.id) < ROUND_TRIPS_BEFORE_READ_AHEAD || rows.copy.isHalfFull()) {
+        // Stop reading ahead when the cache is half full, so that speculative rows do not evict those that a trial has
+        // requested.
+        if (roundTrips.count(lockSet.participant.id) < ROUND_TRIPS_BEFORE_READ_AHEAD || rows.fetched.isHalfFull()) {
             return ranges;
         }
-        int count = Math.max(1, Math.min(READ_AHEAD_ROWS, READ_AHEAD_BYTES / rows.copy.averageRowBytes()));
+        int count = Math.max(1, Math.min(READ_AHEAD_ROWS, READ_AHEAD_BYTES / rows.fetched.averageRowBytes()));
         lockSet.lockedAround(from).ifPresent(locked -> {
-            Range.of(rows.copy.gapStart(from, locked.from()), from, true, count).ifPresent(ranges::add);
-            Range.of(to, rows.copy.gapEnd(to, locked.to()), false, count).ifPresent(ranges::add);
+            Range.of(rows.fetched.gapStart(from, locked.from()), from, true, count)
+                    .ifPresent(ranges::add);
+            Range.of(to, rows.fetched.gapEnd(to, locked.to()), false, count).ifPresent(ranges::add);
         });
         return ranges;
     }
@@ -96,8 +101,8 @@ final class RowFetcher {
         }
         var response = source.read(message, Math.min(leftNanos, message.timeoutNanos()));
         if (response instanceof TurnMessage.RowsRead found) {
-            rows.copy.evictIfFull();
-            lockSet.receive(read, found.rows(), rows.copy, clock.getAsLong());
+            rows.fetched.evictIfFull();
+            lockSet.receive(read, found.rows(), rows.fetched, clock.getAsLong());
             claimMemory.run();
             return lockSet.outage() == null;
         } else if (nanosLeft.getAsLong() > 0) {

@@ -141,7 +141,7 @@ final class Turn {
      */
     boolean proceed(List<TurnMessage> messages, Consumer<WaitingAttempt> launcher) {
         if (state instanceof Locking) {
-            rows.proceed(messages, !rows.copy.isFull(), nanos());
+            rows.proceed(messages, !rows.fetched.isFull(), nanos());
             state = rows.awaitsLocks() ? state : beginOperation();
         } else if (state instanceof Waiting waiting) {
             waiting.attempt.verdict().ifPresent(verdict -> {
@@ -153,10 +153,10 @@ final class Turn {
         }
         while (state instanceof Fetching fetching) {
             var attempts = fetching.attempts;
-            rows.proceed(messages, attempts.guessingNanosLeft() > 0 && !rows.copy.isFull(), nanos());
+            rows.proceed(messages, attempts.guessingNanosLeft() > 0 && !rows.fetched.isFull(), nanos());
             if (rows.isWaiting()) {
                 break;
-            } else if (hasLockedTable || attempts.waitsForRows() || rows.copy.isFull()) {
+            } else if (hasLockedTable || attempts.waitsForRows() || rows.fetched.isFull()) {
                 rows.detach();
                 var attempt = new WaitingAttempt(source -> runner.attemptWaiting(attempts, source));
                 state = new Waiting(attempts, attempt);
@@ -215,7 +215,8 @@ final class Turn {
     private State onVerdict(Attempts attempts, Verdict verdict) {
         if (!verdict.equals(TurnRunner.MISSED)) {
             cursor.settle(verdict);
-            // The rows that were guessed for a slow operation must not keep its locks any longer.
+            // Cancel the prefetches of a slow operation, because waiting for them would keep the keys locked even
+            // longer.
             if (attempts.guessingNanosLeft() <= 0) {
                 rows.forgetWantedRows();
             }

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * together. So a batch takes about as many round trips as its most demanding operation. Not thread-safe.
  */
 final class TurnBatch {
-    /** The place of an operation: the position of its request, and its position in that request. */
+    /** Identifies an operation by the position of its request, and its position in that request. */
     private record Position(int request, int operation) {}
 
     /** The operations that have not been {@linkplain #take taken}, in order. Empty stands for a malformed operation. */
@@ -45,7 +45,7 @@ final class TurnBatch {
                 declared.put(new Position(request, position), decoded);
                 decoded.filter(operation -> !operation.isInternal()).ifPresent(operation -> {
                     operation.need(rows);
-                    rows.copy.raiseCapacity(Operations.maxBytes(operation.operation()));
+                    rows.fetched.raiseCapacity(Operations.maxBytes(operation.operation()));
                 });
             }
         }

@@ -33,7 +33,7 @@ public sealed interface TurnMessage {
     /** For any replica that has applied the log up to {@code index}, the entry with the turn's newest locks. */
     record ReadRows(int partition, long index, RowsRequest rows) implements TurnMessage {}
 
-    /** What has become of a request. Requests are compared by identity. */
+    /** The response to a request, or its failure. It is matched to its request by object identity. */
     sealed interface Response {
         TurnMessage request();
     }

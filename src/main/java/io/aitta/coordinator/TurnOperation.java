@@ -78,8 +78,9 @@ record TurnOperation(Operation operation, List<ByteString> keys, @Nullable Sessi
     }
 
     /**
-     * The operation to run. Only a key's partition knows its history, so it has compared the key when it locked it. That
-     * leaves the version to compare, which may have changed in this turn or by expiry.
+     * Returns this operation with its WATCH conditions reduced to comparisons of versions. Only a key's partition has
+     * the history of removals, so the partition checked the key when it locked it. A key that has changed gets a
+     * version that never matches. Any other key keeps its watched version, so that EXEC still notices its expiry.
      *
      * @param hasChanged whether a key has changed before its lock, or has been written in this turn
      */

@@ -67,9 +67,9 @@ final class TurnReader implements RowReader {
     public byte @Nullable [] get(byte[] key) {
         var lockSet = rows.holdingOfRow(key);
         int wantedBefore = lockSet.wantedRows.size();
-        byte[] row = rows.copy.get(key);
+        byte[] row = rows.fetched.get(key);
         if (row == null && lockSet.needLockOf(key) && fetcher != null && fetcher.fetch(lockSet, key)) {
-            row = requireNonNull(rows.copy.get(key), "a response lacks its first row");
+            row = requireNonNull(rows.fetched.get(key), "a response lacks its first row");
         }
         if (!rows.note(lockSet, row != null)) {
             lockSet.wantedRows.add(key);
@@ -89,7 +89,7 @@ final class TurnReader implements RowReader {
             seenBytes[0] += key.length + row.length;
             return visitor.test(key, row);
         };
-        var visit = rows.copy.visit(from, to, reverse, counting);
+        var visit = rows.fetched.visit(from, to, reverse, counting);
         while (visit instanceof FetchedRows.Visit.Missing missing) {
             var range = new WantedRows.Range(
                     UnsafeByteOperations.unsafeWrap(missing.from()),
@@ -101,13 +101,16 @@ final class TurnReader implements RowReader {
                 rows.note(lockSet, false);
                 return guess(lockSet, range, visitor);
             }
-            visit = rows.copy.visit(missing.from(), missing.to(), reverse, counting);
+            visit = rows.fetched.visit(missing.from(), missing.to(), reverse, counting);
         }
         rows.note(lockSet, true);
         return ((FetchedRows.Visit.Ended) visit).isStopped();
     }
 
-    /** Wants at least as many rows of a range as the visitor takes from the hints. */
+    /**
+     * Guesses a range that is not fetched yet, by visiting this node's possibly stale replica. Records the range as
+     * wanted, with at least as many rows as the visitor has consumed.
+     */
     private boolean guess(LockSet lockSet, WantedRows.Range range, BiPredicate<byte[], byte[]> visitor) {
         guess(lockSet.wantedRows.add(range));
         int[] taken = {0};
@@ -146,7 +149,7 @@ final class TurnReader implements RowReader {
         }
     }
 
-    /** Not reported to this node, because the row comes from another store, or was guessed. */
+    /** Does not mark this node's store as corrupt, because the row comes from another store, or was guessed. */
     @Override
     public Failure corrupt(String evidence) {
         return new Failure(evidence, null);

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 final class TurnRows {
 
     /**
-     * A partition that an operation needs, and that the turn goes without.
+     * A partition that an operation needs, but that is down.
      *
      * @param sinceNanos when the partition was first found to be down
      */
@@ -44,11 +44,11 @@ final class TurnRows {
 
     private final Participants participants;
 
-    /** Fixed for the turn, because no lock spans a split. */
+    /** The table's partitions. They are fixed for the turn, because a partition does not split while it holds locks. */
     private final SlotMap slotMap;
 
     private final Map<Integer, LockSet> lockSets = new TreeMap<>();
-    final FetchedRows copy = new FetchedRows();
+    final FetchedRows fetched = new FetchedRows();
 
     /** The partitions that the current operation has used. */
     private final BitSet used = new BitSet();
@@ -189,7 +189,7 @@ final class TurnRows {
     void onGranted(LockResponse response) {
         var outcome = response.outcome();
         lockSetOf(response.request().partition())
-                .onGranted(response.request().lockRequest(), outcome, response.index(), copy);
+                .onGranted(response.request().lockRequest(), outcome, response.index(), fetched);
     }
 
     /**
@@ -200,7 +200,7 @@ final class TurnRows {
     void onRead(ReadRows read, @Nullable Rows rows, long nowNanos) {
         var lockSet = lockSets.get(read.partition());
         if (lockSet != null) {
-            lockSet.onRead(read, rows, copy, nowNanos);
+            lockSet.onRead(read, rows, fetched, nowNanos);
         }
     }
 

@@ -57,7 +57,10 @@ final class TurnRunner {
     /** No further trial of the operations behind the current one begins after this time. */
     private static final long LOOK_AHEAD_NANOS = 20_000_000;
 
-    /** Each of those trials gets this fraction of the time limit, and {@link #GUESSES_AHEAD}. */
+    /**
+     * A trial of an operation behind the current one gets this fraction of the time limit, and {@link #GUESSES_AHEAD}
+     * guesses.
+     */
     private static final int TRIAL_AHEAD_DIVISOR = 50;
 
     private static final int GUESSES_AHEAD = 1_000;
@@ -85,7 +88,10 @@ final class TurnRunner {
     private final LogClock clock;
     private final TimeLimit timeLimit;
 
-    /** For the entry, the rows and the trials. A second claim could wait for the first for ever. */
+    /**
+     * The turn's only memory claim, shared by its entry, its fetched rows and its trials. With two claims, one could
+     * wait forever for the memory that the other holds.
+     */
     private final WorkMemory.Claim claim;
 
     private final Set<ByteString> writtenKeys = new HashSet<>();
@@ -130,7 +136,7 @@ final class TurnRunner {
         long claimedBefore = claim.bytes();
         var guesser = new TurnReader(rows, reconnaissance.hints());
         var guessed = meter(metered.batch().over(guesser));
-        guesser.allowGuesses(rows.copy.capacityBytes() / BYTES_PER_GUESS);
+        guesser.allowGuesses(rows.fetched.capacityBytes() / BYTES_PER_GUESS);
         runTrial(current, guessed, maxNanos);
         long fromNanos = timeLimit.clock().getAsLong();
         behind.takeWhile(later -> !rows.hasManyKeys()
@@ -167,7 +173,7 @@ final class TurnRunner {
         rows.beginOperation();
         metered.allow(attempts.begin(reader.isWaiting()));
         var verdict = run(attempts);
-        // The entry releases its claim when its first operation fails.
+        // If the entry's first operation has failed, the entry has released the shared claim, including the rows' part.
         claimedForRows = Math.min(claimedForRows, claim.bytes());
         if (!verdict.equals(MISSED)) {
             return verdict;
@@ -198,7 +204,7 @@ final class TurnRunner {
         var execution = execute(operation);
         if (execution instanceof Execution.Failed failed) {
             if (rows.sealLevel() == SealLevel.SEAL_LEVEL_ALL) {
-                // A rejection such as WRONG_TYPE is a read too.
+                // The table is sealed against reads, and an error such as WRONG_TYPE would reveal its outdated content.
                 return entry.answer(Seals.rejection(SealLevel.SEAL_LEVEL_ALL));
             }
             if (failed.rejection().getRejected().getReason() != ErrorReason.REQUEST_TOO_SLOW
@@ -218,7 +224,7 @@ final class TurnRunner {
         try {
             return entry.execute(compared, true);
         } catch (RowReader.Failure corrupt) {
-            // The row comes from a partition's store, so the coordinator's own replica is sound.
+            // Fail only this operation. The corrupt row is from a partition's store, so the coordinator need not stop.
             entry.rollBack();
             return new Execution.Failed(Rejected.outcome(
                     ErrorReason.INTERNAL, "the operation failed and had no effect: " + corrupt.getMessage()));
@@ -242,7 +248,7 @@ final class TurnRunner {
 
     /** @throws WorkMemory.Exhausted if the node cannot spare the memory for the turn's rows */
     private void claimRows() {
-        long more = rows.copy.heapBytes() - UNCLAIMED_BYTES - claimedForRows;
+        long more = rows.fetched.heapBytes() - UNCLAIMED_BYTES - claimedForRows;
         if (more > 0) {
             claim.add(more);
             claimedForRows += more;

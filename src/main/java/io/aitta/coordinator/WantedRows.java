@@ -23,7 +23,7 @@ import java.util.function.ToIntFunction;
  */
 final class WantedRows {
 
-    /** A request occupies the replica's thread for some milliseconds. */
+    /** Reading this many keys occupies the replica's thread for a few milliseconds. */
     private static final int MAX_KEYS_PER_REQUEST = 2_000;
 
     private static final int MAX_RANGES_PER_REQUEST = 1_000;
@@ -95,8 +95,8 @@ final class WantedRows {
     }
 
     /** Forgets the rows that have arrived with a lock request's response. */
-    void removeKnown(FetchedRows copy) {
-        keys.removeIf(key -> copy.get(key.toByteArray()) != null);
+    void removeKnown(FetchedRows fetched) {
+        keys.removeIf(key -> fetched.get(key.toByteArray()) != null);
     }
 
     void clear() {
@@ -109,14 +109,14 @@ final class WantedRows {
         return new Read(firstKeys(keys), firstRanges(ranges));
     }
 
-    /** A wanted row, followed by the first other ones. Empty if that row is not wanted. */
+    /** A read of this row, filled up with the next wanted rows. Empty if this row is not wanted. */
     Optional<Read> beginningWith(ByteString rowKey) {
         return keys.remove(rowKey)
                 ? Optional.of(new Read(firstKeys(Iterables.concat(List.of(rowKey), keys)), List.of()))
                 : Optional.empty();
     }
 
-    /** A wanted range, followed by the first other ones. Empty if that range is not wanted. */
+    /** A read of this range, filled up with the next wanted ranges. Empty if this range is not wanted. */
     Optional<Read> beginningWith(Range range) {
         return ranges.remove(range)
                 ? Optional.of(
@@ -145,35 +145,35 @@ final class WantedRows {
         return first;
     }
 
-    /** Adds the rows of a response to the copy. They are then no longer wanted. */
-    void receive(Read read, Rows response, FetchedRows copy) {
+    /** Adds the rows of a response to the fetched rows. They are then no longer wanted. */
+    void receive(Read read, Rows response, FetchedRows fetched) {
         Invariant.check(response.getFoundCount() + response.getRunsCount() > 0, "a read of rows has made no progress");
         for (int i = 0; i < response.getFoundCount(); i++) {
             var found = response.getFound(i);
-            copy.put(
+            fetched.put(
                     read.keys.get(i).toByteArray(),
                     found.hasRow() ? found.getRow().toByteArray() : FetchedRows.ABSENT);
             keys.remove(read.keys.get(i));
         }
         for (int i = 0; i < response.getRunsCount(); i++) {
             ranges.remove(read.ranges.get(i));
-            receive(read.ranges.get(i), response.getRuns(i), copy);
+            receive(read.ranges.get(i), response.getRuns(i), fetched);
         }
     }
 
-    private void receive(Range range, Rows.Run run, FetchedRows copy) {
+    private void receive(Range range, Rows.Run run, FetchedRows fetched) {
         long bytes = 0;
         for (var row : run.getRowsList()) {
-            copy.put(row.getKey().toByteArray(), row.getRow().toByteArray());
+            fetched.put(row.getKey().toByteArray(), row.getRow().toByteArray());
             bytes += row.getKey().size() + row.getRow().size();
         }
         if (run.getIsComplete()) {
-            copy.complete(range.from.toByteArray(), range.to.toByteArray());
+            fetched.complete(range.from.toByteArray(), range.to.toByteArray());
             return;
         }
         byte[] last = run.getRows(run.getRowsCount() - 1).getKey().toByteArray();
         byte[] boundary = range.reverse ? last : RowLayout.after(last);
-        copy.complete(
+        fetched.complete(
                 range.reverse ? boundary : range.from.toByteArray(), range.reverse ? range.to.toByteArray() : boundary);
         var rest = UnsafeByteOperations.unsafeWrap(boundary);
         var from = range.reverse ? range.from : rest;

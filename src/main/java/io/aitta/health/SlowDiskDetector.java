@@ -25,7 +25,7 @@ final class SlowDiskDetector {
     private static final long RECOVERED_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** A longer time between two observations is a pause of the process, which says nothing about the disk. */
-    private static final long MAX_STEP_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long MAX_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final long limitMillis;
     private long observedAtNanos;
@@ -44,15 +44,15 @@ final class SlowDiskDetector {
      * @param peerMillis the median of the other nodes; 0 if it is unknown
      */
     void observe(long nowNanos, int ownMillis, int peerMillis) {
-        long step = Math.min(nowNanos - observedAtNanos, MAX_STEP_NANOS);
+        long interval = Math.min(nowNanos - observedAtNanos, MAX_INTERVAL_NANOS);
         observedAtNanos = nowNanos;
         boolean isAboveLimit = ownMillis >= limitMillis;
         boolean isOutlier = isAboveLimit && peerMillis > 0 && ownMillis >= FACTOR * (long) peerMillis;
         if (isOutlier != isSlow) {
-            contraryNanos += step;
+            contraryNanos += interval;
         } else if (isAboveLimit && !isSlow) {
             // Count down instead of starting over. Otherwise occasional bursts on a peer would hide a slow disk.
-            contraryNanos = Math.max(0, contraryNanos - step);
+            contraryNanos = Math.max(0, contraryNanos - interval);
         } else {
             contraryNanos = 0;
         }

@@ -5,7 +5,10 @@ import org.apache.pekko.remote.RARP;
 import org.apache.pekko.remote.RARP$;
 import org.apache.pekko.remote.artery.ArteryTransport;
 
-/** Terminates a member of a cluster so that the other members see a crash. Pekko's own ways to stop all say goodbye. */
+/**
+ * Terminates a member of a cluster so that the other members see a crash. All of Pekko's own shutdown paths notify the
+ * other members.
+ */
 public final class SilentShutdown {
     private SilentShutdown() {}
 

@@ -120,8 +120,8 @@ public final class DividedRead {
         var keys = definition.keysOf(command);
         if (definition.split() == DataCommand.Split.BY_KEY) {
             boolean omitsBytes = definition.access() != DataCommand.Access.READ_VALUE;
-            // The command asks for each key once, in order. So each value is garbage as soon as the reply has packed
-            // it.
+            // The command reads each key once, in order. So the values are consumed from a queue, and each can be
+            // garbage collected as soon as it has been copied into the reply.
             return new DividedRead(
                     valuesOf(keys, key -> omitsBytes, slots),
                     table,
@@ -176,7 +176,7 @@ public final class DividedRead {
             var one = requireNonNull(command.combine(found, nowMillis));
             bytes += Replies.heapBytes(one.getRedis());
             if (one.getRedis().getKind() != RedisReply.Kind.ARRAY || bytes > command.maxBytes()) {
-                // A limit rejects the whole transaction, which is for the coordinator to decide.
+                // Fall back to the coordinator, which rejects the whole transaction if it exceeds a limit.
                 return null;
             }
             replies.addElements(one.getRedis().getElements(0));
@@ -197,8 +197,9 @@ public final class DividedRead {
     // ---- blocking commands --------------------------------------------------------------------------------------
 
     /**
-     * The first look of a blocking command. Its outcome is nil if the command would find nothing, and otherwise it has none.
-     * XREADGROUP has no such look, because it writes its consumer even if it finds nothing.
+     * A read that checks, without locks, whether a blocking command would block. Its outcome is nil if the command
+     * would find no element. Otherwise it has no outcome, and the command must run at the coordinator. Null for
+     * XREADGROUP, which creates its consumer even if it finds nothing.
      */
     public static @Nullable DividedRead ofFirstLook(RedisRequest request, SlotMap slots) {
         var blocking = DataCommands.blocking(request.getCommands(0)).orElseThrow();

@@ -252,12 +252,13 @@ public final class Evaluator {
 
     private Result fill(EntryBuilder entry, List<Request> requests) {
         waiterService.serve(entry);
-        var admits = expiryDebt.payInto(entry);
-        var evaluated = new RequestEvaluator(entry, admits, retries, waiterService, locks, load).evaluate(requests);
+        var admission = expiryDebt.payInto(entry);
+        var evaluated = new RequestEvaluator(entry, admission, retries, waiterService, locks, load).evaluate(requests);
         var end = evaluated.end();
-        // An operation that writes expiry times, or that did not even fit beside the removal alone, would be evaluated
-        // in vain with each further removal.
-        if (admits == ExpiryDebt.Admission.WITHOUT_EXPIRY_TIMES
+        // Stop evaluating requests until the owed removals are done, if the next operation writes expiry times or is
+        // too large to share an entry with a removal. Otherwise each entry would evaluate that operation and roll it
+        // back.
+        if (admission == ExpiryDebt.Admission.WITHOUT_EXPIRY_TIMES
                 && end.isPresent()
                 && (end.get() == WriteDelay.EXPIRY_DEBT || !entry.hasOutcomes())) {
             expiryDebt.postponeRequests();

@@ -119,7 +119,8 @@ final class ExpiryDebt {
         if (execution instanceof Delayed delayed) {
             if (delayed.reason() == WriteDelay.COLD_ROWS) {
                 removalLoads++;
-                // The debt grows during the load, so the load covers the largest removal.
+                // Load the rows for a removal of the maximum size, because the debt keeps growing while they are
+                // loaded.
                 isRemovalLoaded = deferral.loadInBackground(Operations.removeExpired(MAX_REMOVALS));
             }
             return;

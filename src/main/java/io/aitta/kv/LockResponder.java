@@ -55,7 +55,8 @@ final class LockResponder {
         try {
             return keys.mayHaveChanged(watched);
         } catch (MeteredRows.LimitExceeded | WorkMemory.Exhausted | WrongPartition unknown) {
-            // The lock request cannot fail, because it may have applied a write set. An EXEC may always be aborted.
+            // The lock request must not fail, because it may already have applied a write set. So report the key as
+            // changed, which is always safe: it only aborts the EXEC.
             return true;
         }
     }
@@ -73,7 +74,7 @@ final class LockResponder {
             } catch (RowReader.NotCached cold) {
                 continue;
             } catch (MeteredRows.LimitExceeded | WorkMemory.Exhausted busy) {
-                // The rows only save the coordinator a round trip.
+                // Leave out the remaining rows. They are optional: the coordinator fetches any row that it lacks.
                 return;
             }
             bytes += rowKey.length + row.length;

@@ -36,7 +36,7 @@ final class OperationRunner {
     private final Supplier<SealLevel> seal;
     private final List<RuntimeException> bugs = new ArrayList<>(0);
 
-    /** Builds the outcome of each operation in turn, because this builder is several times as large as an outcome. */
+    /** Reused for the outcome of each operation, because this builder is several times as large as an outcome. */
     private final Outcome.Builder outcomes = Outcome.newBuilder();
 
     /**
@@ -105,7 +105,8 @@ final class OperationRunner {
             }
             return outcome.hasRejected() ? new Execution.Failed(outcome) : new Execution.Completed(outcome);
         } catch (Rejected rejected) {
-            // A rejection such as WRONG_TYPE is a read too.
+            // If the table is sealed against reads, hide an error such as WRONG_TYPE, which would reveal outdated
+            // content.
             return new Execution.Failed(
                     seal.get() == SealLevel.SEAL_LEVEL_ALL
                             ? Seals.rejection(SealLevel.SEAL_LEVEL_ALL)

@@ -35,7 +35,7 @@ import java.util.function.LongPredicate;
 final class PartitionLoad {
     private final SessionTable sessions;
 
-    // These two are as of the newest entry.
+    // The state of the load and the seal after the newest entry, which the store may not have applied yet.
     private LoadState load;
     private Seal seal;
 

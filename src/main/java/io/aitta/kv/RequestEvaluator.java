@@ -13,7 +13,7 @@ import java.util.Set;
 /** Evaluates the operations of one entry of a partition, in the order in which a {@link RequestCursor} yields them. */
 final class RequestEvaluator {
     private final EntryBuilder entry;
-    private final ExpiryDebt.Admission admits;
+    private final ExpiryDebt.Admission admission;
     private final Deduplicator retries;
     private final WaiterService waiters;
     private final PartitionLocks locks;
@@ -26,13 +26,13 @@ final class RequestEvaluator {
 
     RequestEvaluator(
             EntryBuilder entry,
-            ExpiryDebt.Admission admits,
+            ExpiryDebt.Admission admission,
             Deduplicator retries,
             WaiterService waiters,
             PartitionLocks locks,
             PartitionLoad load) {
         this.entry = entry;
-        this.admits = admits;
+        this.admission = admission;
         this.retries = retries;
         this.waiters = waiters;
         this.locks = locks;
@@ -42,7 +42,7 @@ final class RequestEvaluator {
     /** Evaluates as many operations as the entry accepts, and returns the cursor at its end. */
     RequestCursor evaluate(List<Request> requests) {
         var cursor = new RequestCursor(requests, entry, retries);
-        if (admits == ExpiryDebt.Admission.NOTHING && !requests.isEmpty()) {
+        if (admission == ExpiryDebt.Admission.NOTHING && !requests.isEmpty()) {
             cursor.endFor(WriteDelay.EXPIRY_DEBT);
         }
         while (cursor.advance()) {
@@ -135,7 +135,7 @@ final class RequestEvaluator {
         if (!(execution instanceof Execution.Completed ran)) {
             return entry.answerUnsuccessful(execution);
         }
-        if (admits != ExpiryDebt.Admission.ALL
+        if (admission != ExpiryDebt.Admission.ALL
                 && !entry.isOperationSlow()
                 && ExpiryDebt.expiryTimesIn(entry.ownChanges()) > 0) {
             entry.rollBack();

@@ -30,8 +30,9 @@ public sealed interface Verdict permits Verdict.Answered, Delayed {
         }
 
         /**
-         * The outcome of a read that its sender can repeat. A retry gets a rejection, which is final for the lane. If the lane
-         * repeated the read, the later operations of its batch would have overtaken it.
+         * The verdict for a repeatable read, whose outcome is not logged. If the batch is retried, the read gets a
+         * rejection instead. The lane passes that rejection to its caller and does not repeat the read itself, because
+         * the read would then run after the later operations of its batch.
          */
         public static Answered unlogged(byte[] outcome) {
             return new Answered(outcome, NOT_KEPT);

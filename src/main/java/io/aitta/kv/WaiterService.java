@@ -26,7 +26,7 @@ import java.util.function.Predicate;
 
 /**
  * Runs the blocking commands of a partition. A command that finds nothing becomes one of the {@link Waiters}, which
- * decide whose turn it is. The operation that makes an element available serves the oldest waiter in the same entry,
+ * decide who is served next. The operation that makes an element available serves the oldest waiter in the same entry,
  * unless the waiter's node must first show that it is alive. The result stays in the {@link Mailboxes} until the
  * waiter's lane has polled it.
  *
@@ -129,7 +129,8 @@ final class WaiterService {
         }
         boolean foundNothing = foundNothing(ran.outcome());
         if (operation.hasWakeUp()) {
-            // A stand-in has no effect, and its node has checked its arguments.
+            // A stand-in only tests whether an element is available, so undo its pop. The sending node has validated
+            // the arguments, so blocking() can parse them.
             entry.rollBack();
             var standIn =
                     DataCommands.blocking(operation.getRedis().getCommands(0)).orElseThrow();

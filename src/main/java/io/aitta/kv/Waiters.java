@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * <p>An element that is popped for a dead node is lost. So a waiter of another node takes an element only if its lane
  * was heard from within {@link #FRESH_MILLIS}. Otherwise the primary <em>asks</em> the lane, as a liveness check: it
  * responds to the lane's poll, which a living node answers with its next poll. Until then the waiter's queue is
- * <em>held</em>, so that the waiter keeps its turn. A lane that does not answer within {@link #ASK_TIMEOUT_MILLIS} is
+ * <em>held</em>, so that the waiter keeps its place. A lane that does not answer within {@link #ASK_TIMEOUT_MILLIS} is
  * forgotten, and the next waiter is served.
  */
 final class Waiters {
@@ -359,7 +359,7 @@ final class Waiters {
 
     /** Removes the {@link #next} waiter. Invariant: no other waiter is served, so the oldest always goes first. */
     void served(Waiter waiter) {
-        Invariant.check(next() == waiter, "a waiter is served out of turn");
+        Invariant.check(next() == waiter, "a waiter is served out of order");
         var queue = nextQueue();
         queue.hasBacklog = true;
         queue.urgentWaiters = Math.max(0, queue.urgentWaiters - 1);
@@ -412,9 +412,9 @@ final class Waiters {
 
     /**
      * Whether a blocking command has taken the last element of a key that is held for an older waiter. The command must
-     * then be rolled back and wait its turn. Otherwise a client that releases a semaphore and at once acquires it again
-     * would starve the other nodes. A command with several keys or a short timeout keeps the element, because waiting
-     * could make it miss the elements of its other keys, or time out.
+     * then be rolled back and queue behind that waiter. Otherwise a client that releases a semaphore and at once
+     * acquires it again would starve the other nodes. A command with several keys or a short timeout keeps the element,
+     * because waiting could make it miss the elements of its other keys, or time out.
      *
      * @param since see {@link Waiter#since}
      * @param changes the changes that the command has made

@@ -127,7 +127,7 @@ public final class WatermarkCheck {
         return true;
     }
 
-    /** Of a collection, the reader of a value needs only the type. */
+    /** Removes a collection's content from the result. A command that reads plain values needs only its type. */
     private static GetOutcome withoutElements(GetOutcome found) {
         return found.getValue().getFields() == 0
                 ? found

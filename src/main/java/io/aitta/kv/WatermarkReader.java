@@ -129,7 +129,9 @@ public final class WatermarkReader {
         return proceed();
     }
 
-    /** Gives up the reads that need a partition. Returns the requests that are due. */
+    /**
+     * Handles a failed request: the reads that need its partition are not served. Returns the requests to send next.
+     */
     public List<Request> onFailure(int partition) {
         var share = answered(partition);
         isDone = share.ofFirstRead > 0;

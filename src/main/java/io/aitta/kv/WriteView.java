@@ -243,7 +243,8 @@ final class WriteView extends KeySpace {
                 .setExpiresAtMillis(expiresAtMillis);
         if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
             row(key).ifPresent(old -> {
-                // Otherwise a large MSET would work only before a split, and only without collections.
+                // The old value does not count toward the read limit. Otherwise a large MSET would start to fail once
+                // its table is split or holds a collection, because a plain set reads the old value only then.
                 rows().exemptFromReadLimit(old.getValue().size());
                 overwrite(old, change);
             });

@@ -2,11 +2,11 @@ package io.aitta.lua;
 
 /** Builds a Lua string on the Java heap, within the script's {@link Limits}. Each character stands for one byte. */
 final class Buffer {
-    private static final int STEP_BYTES = 64 << 10;
+    private static final int INCREMENT_BYTES = 64 << 10;
 
     private final StringBuilder text = new StringBuilder();
     private final Limits limits;
-    private int reservedBytes = STEP_BYTES;
+    private int reservedBytes = INCREMENT_BYTES;
 
     Buffer(Limits limits) {
         this.limits = limits;
@@ -33,7 +33,7 @@ final class Buffer {
 
     private void reserve(int bytes) {
         if (bytes > reservedBytes) {
-            reservedBytes = (bytes + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
+            reservedBytes = (bytes + INCREMENT_BYTES - 1) / INCREMENT_BYTES * INCREMENT_BYTES;
             limits.reserveBuffer(reservedBytes);
         }
     }

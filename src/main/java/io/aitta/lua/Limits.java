@@ -46,10 +46,10 @@ public final class Limits {
     private static final int BUFFER_COPIES = 4;
 
     /**
-     * {@link SharedMemory} is claimed in steps of this size. The first step needs no claim, so that a small script
-     * always runs.
+     * {@link SharedMemory} is claimed in increments of this size. The first increment needs no claim, so that a small
+     * script always runs.
      */
-    private static final long STEP_BYTES = 1 << 20;
+    private static final long INCREMENT_BYTES = 1 << 20;
 
     private static final SharedMemory SHARED = new SharedMemory();
 
@@ -104,7 +104,7 @@ public final class Limits {
     private long usedBytes;
 
     /** The total bytes that the script may hold before it must claim more {@link SharedMemory}. */
-    private long grantedBytes = STEP_BYTES;
+    private long grantedBytes = INCREMENT_BYTES;
 
     /** What the state held after the last {@link #collectIfDue} that collected. */
     private long liveBytes;
@@ -149,7 +149,7 @@ public final class Limits {
 
     synchronized void start(long nanos) {
         nanosLeft = nanos;
-        grantedBytes = usedBytes() + STEP_BYTES;
+        grantedBytes = usedBytes() + INCREMENT_BYTES;
         if (!isTicking) {
             scheduleTick();
         }
@@ -295,7 +295,7 @@ public final class Limits {
         if (luaBytes > memoryBytes) {
             abort(outOfMemory());
         } else if (luaBytes + heapBytes > grantedBytes) {
-            grantedBytes = luaBytes + heapBytes + STEP_BYTES;
+            grantedBytes = luaBytes + heapBytes + INCREMENT_BYTES;
             hasClaim = true;
             SHARED.claim(this, grantedBytes, 2 * memoryBytes);
         }

@@ -19,7 +19,7 @@ final class BackupReports {
 
     synchronized void add(RecordBackupRequest report) {
         progress.setReportedMillis(nowMillis.getAsLong());
-        // The report of a gap has the time of the last full backup instead.
+        // Keep the old shipped time if the report is of a gap: its time is then that of the last full backup.
         if (report.getProblem() != BackupProblem.BACKUP_PROBLEM_GAP) {
             progress.setShippedMillis(report.getStartedMillis());
         }

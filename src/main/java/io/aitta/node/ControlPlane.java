@@ -76,7 +76,7 @@ final class ControlPlane {
         lifecycle.onShutdown(
                 new GracefulStop(system, monitor, primaryTransfer(), frontend.servers()::redisConnections));
         frontend.servers().closeOnShutdown(lifecycle);
-        // Each of these may stop the node at once, so they follow the tasks of the shutdown.
+        // The following listeners may stop the node immediately, so register them after the shutdown tasks.
         view.whenUnsupported().thenAccept(problem -> lifecycle.leave(new End.Rejected(problem)));
         startCorruptionRecovery();
         base.opened(view.subscribe(topology -> rejoin.dropOrphanedBinlogsIfRegistered()));

@@ -49,7 +49,10 @@ final class LostFileRecovery implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(500);
     private static final Duration RETRY = Duration.ofSeconds(5);
 
-    /** A cleanup counts as finished when it has taken no further file for this long. It may compress each file first. */
+    /**
+     * The program that deletes the files counts as finished when no further file was lost for this long. The period
+     * allows for a log cleanup that compresses each file before deleting it.
+     */
     private static final Duration QUIET_PERIOD = Duration.ofSeconds(5);
 
     /** The file that describes the last loss. {@code aitta check} shows its text until an operator deletes the file. */
@@ -113,7 +116,8 @@ final class LostFileRecovery implements AutoCloseable {
                 return Optional.empty();
             }
             var recovery = base.opened(new LostFileRecovery(base));
-            // Pins the files at once: after a restore, the other program may still be at work.
+            // Pin the files immediately. If the node has just restored them, the program that deleted them may still
+            // run.
             recovery.findLost(false);
             return Optional.of(recovery);
         } catch (IOException e) {
@@ -194,7 +198,8 @@ final class LostFileRecovery implements AutoCloseable {
             return;
         }
         if (store.findLost(true).containsAll(lost) && !store.canRestore(lost)) {
-            // The store would not open again. While the node runs, the rest of its data can still be exported.
+            // Do not restart: some files cannot be restored, so the store would not open again. While the node runs,
+            // the remaining data can still be exported.
             corruption.report("the store", describe(lost) + "; the store would not open after a restart");
             return;
         }

@@ -166,7 +166,10 @@ final class Node implements AutoCloseable {
         return new ClusterFacts(KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis);
     }
 
-    /** In a cluster, a node that has never evaluated a write may be given a busy primary at any time. */
+    /**
+     * Loads the evaluator's classes as soon as the cluster has a second node. From then on, this node may take over a
+     * busy primary without ever having evaluated a write.
+     */
     private static void warmUpInACluster(ClusterLink link) {
         link.view()
                 .first(topology -> topology.nodes().size() > 1)

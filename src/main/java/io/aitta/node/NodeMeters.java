@@ -195,7 +195,7 @@ final class NodeMeters {
     private <T> void recoveryQueue(T queue, String work, ToDoubleFunction<T> length) {
         gauge(
                 "aitta.recovery.queue",
-                "Replicas of this node that wait for their turn, by the work that they wait to do",
+                "Replicas of this node that are queued, by the work that they wait to do",
                 queue,
                 length,
                 "work",

@@ -126,9 +126,10 @@ final class Election {
             // The primary is asking for votes, so it must have restarted and lost its role.
             raft.losePrimary(Reason.PRIMARY_CAMPAIGNS.cause(from), now);
         } else if (raft.knownPrimary().isPresent() && preVote.lastTerm().isNewerThan(state.term())) {
-            // An entry of a newer term proves that the known primary, which may be this replica, has had a successor.
-            // Nobody else may be left to say so: the replicas that this one knows may have moved to other nodes. A
-            // newer term alone proves nothing, because the sender may be a failed candidate that has left the group.
+            // The sender has an entry of a newer term, so a later primary was elected, and the known primary (possibly
+            // this replica) is outdated. This pre-vote may be the only evidence that ever arrives, because all peers
+            // that this replica knows may have moved to other nodes. The sender's current term would not be proof: the
+            // sender may be a failed candidate that has left the group.
             raft.becomeSecondary(Optional.empty(), Reason.NEWER_TERM.cause(from), ready);
             schedule(now);
         }

@@ -64,8 +64,8 @@ public sealed interface Input {
     record PeerUnreachable(NodeId peer) implements Input {}
 
     /**
-     * Renew the lease with one round of messages, because a read has found it expired. There is no response except the
-     * new lease.
+     * Renew the lease with one round trip to a majority, because a read has found it expired. There is no response
+     * except the new lease.
      */
     record ConfirmLease() implements Input {}
 

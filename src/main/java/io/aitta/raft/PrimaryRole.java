@@ -305,7 +305,8 @@ final class PrimaryRole {
     private void offerSnapshot(Progress peer, List<Ready.Outgoing> out, long now) {
         peer.mode = Progress.Mode.SNAPSHOT;
         if (peer.offer == null || log.base().isAfter(peer.offer.atLeast())) {
-            // The peer's transfer may have begun after the first offer, and must not be outdated by a repeated one.
+            // Keep skipsTo of the first offer. The peer may already be fetching a snapshot. With a higher value, it
+            // would not be sent the entries that follow that snapshot, and would need another one.
             var skipsTo = peer.offer == null ? raft.snapshotTo() : peer.offer.skipsTo();
             peer.offer = new Progress.Offer(skipsTo, raft.commitToAnnounce());
         }
@@ -389,7 +390,8 @@ final class PrimaryRole {
             return;
         }
         peer.lastAckedSend = Math.max(peer.lastAckedSend, reply.sentNanos());
-        // Otherwise frequent renewals of the lease would postpone the retransmission for ever.
+        // A reply from a peer that has missed entries does not reset the retransmission timer. Otherwise its replies to
+        // frequent lease renewals would postpone the retransmission forever.
         boolean keepsTimeout = peer.hasSkippedEntries(reply);
         peer.retries = keepsTimeout ? peer.retries : 0;
         if (reply.sentNanos() != NO_ACK) {
@@ -528,7 +530,8 @@ final class PrimaryRole {
         } else if (raft.unreachable.contains(target.get())) {
             ready.decline(Effect.Reason.NO_QUORUM, target.get() + " cannot be reached");
         } else if (!progressOf(target.get()).hasAcknowledged()) {
-            // The target's node is back, but the replica may not run yet. Requests would be blocked until the timeout.
+            // The target's node is reachable, but its replica may not have started. A transfer would then block
+            // requests until it times out.
             ready.decline(Effect.Reason.NOT_CAUGHT_UP, target.get() + " has not responded yet");
         } else if (!isNear(progressOf(target.get()))) {
             // Requests would be blocked until the target caught up.

@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /**
  * A change of a replica's role, for the node's log. No decision depends on it. A campaign is one change, however many
- * rounds of pre-votes and votes it takes.
+ * pre-votes and elections it takes.
  *
  * @param term the term that the replica has won; for the other kinds, the replica's term before the change
  */
@@ -41,7 +41,7 @@ public record RoleChange(Kind kind, Term term, Cause cause) {
         NEWER_SNAPSHOT("a snapshot has a newer term"),
         FORCED_RECOVERY("of a forced recovery");
 
-        /** Completes "because". */
+        /** The words that follow "because" in the log message. {@code {}} stands for the peer's node. */
         private final String text;
 
         Reason(String text) {

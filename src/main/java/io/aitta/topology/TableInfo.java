@@ -246,7 +246,10 @@ public final class TableInfo extends RecordView<TableRecord> {
         return with(table -> table.setRecoveries(Math.max(table.getRecoveries(), Math.toIntExact(recoveries))));
     }
 
-    /** Counts a recovery, and skips one more, because a forced topology may have missed a recovery of the old group. */
+    /**
+     * Advances the recovery count by two: once for the replacement, and once because a forced topology may not know of
+     * an earlier recovery of the old coordinator.
+     */
     public TableInfo afterReplacedCoordinator() {
         return afterRecovery().afterRecovery();
     }

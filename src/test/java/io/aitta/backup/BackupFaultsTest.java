@@ -100,7 +100,7 @@ class BackupFaultsTest {
     void aBrokenInvariantEndsTheBackupBeforeItsBatchIsStored() throws IOException {
         follow();
         var written = new AtomicReference<Map<String, Map<String, String>>>();
-        // Only after the first round, because no failure of that round is retried.
+        // Only after the first pass, because no failure of that pass is retried.
         world.step = () -> {
             if (Thread.currentThread().getName().equals("aitta-backup-follow")) {
                 synchronized (world.node) {
@@ -139,10 +139,10 @@ class BackupFaultsTest {
 
         for (long attachedIn : List.of(known.attachedIn(), log.nextSequence())) {
             var tables = new TreeMap<>(Map.of("a", new LogBatch.LoggedTable(known.definition(), attachedIn, ahead)));
-            var round = new ShippingPass.Result(
+            var pass = new ShippingPass.Result(
                     tables, Optional.empty(), List.of(), List.of(), Map.of(), Backlog.UNKNOWN, false);
             var batch = new NextBatch(log, Manifest.Scope.CLUSTER, world.tuning, time, world.topology())
-                    .build(round, List.of(), null, time.after());
+                    .build(pass, List.of(), null, time.after());
 
             assertThatThrownBy(() -> log.append(batch, time)).isInstanceOf(Invariant.Broken.class);
         }

@@ -395,7 +395,7 @@ final class BackupSimulation implements AutoCloseable {
         if (isScheduled) {
             schedule();
         }
-        for (int round = 0; !isScheduled && round < LogWriter.QUIET_PASSES + 2; round++) {
+        for (int pass = 0; !isScheduled && pass < LogWriter.QUIET_PASSES + 2; pass++) {
             long before = world.repository.log().list().last();
             world.ship(process);
             if (world.repository.log().list().last() > before) {
@@ -548,10 +548,10 @@ final class BackupSimulation implements AutoCloseable {
     /** Stops the faults until the backup has healed, and checks that it has. */
     private void settle() throws IOException {
         say("settle");
-        for (int round = 0; round < (isScheduled ? 1 : 4); round++) {
+        for (int pass = 0; pass < (isScheduled ? 1 : 4); pass++) {
             ship();
             // Long enough to believe an older topology, and to start a new group, so that the last one is merged.
-            world.pass(round < 2 ? 11 * 60_000 : 0);
+            world.pass(pass < 2 ? 11 * 60_000 : 0);
             maintain(process);
         }
         if (needsOperator && !isScheduled) {

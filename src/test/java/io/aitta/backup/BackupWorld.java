@@ -63,7 +63,7 @@ final class BackupWorld implements BackupSource, AutoCloseable {
 
     volatile List<Partition> sizes = List.of();
 
-    /** Whether 'backup create' runs. It waits in a loop of its own, so each of its rounds takes time. */
+    /** Whether 'backup create' runs. It waits in a loop of its own, so each of its passes takes time. */
     private volatile boolean isScheduled;
 
     private final List<ContinuousBackup> processes = new ArrayList<>();
@@ -92,8 +92,8 @@ final class BackupWorld implements BackupSource, AutoCloseable {
     /** Lets an interval pass, and ships until no more changes wait. */
     void ship(ContinuousBackup process) throws IOException {
         pass(2_000);
-        for (int round = 0; process.ship(); round++) {
-            if (round > 1_000) {
+        for (int pass = 0; process.ship(); pass++) {
+            if (pass > 1_000) {
                 throw new AssertionError("the shipper does not come to an end");
             }
             pass(10);

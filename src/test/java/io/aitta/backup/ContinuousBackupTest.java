@@ -575,10 +575,10 @@ class ContinuousBackupTest extends BackupFixture {
             fault = Fault.OUTAGE;
             put("t", "key-1", "during the outage");
             long written = pointInTime();
-            Await.until("a round fails", () -> notes.toString().contains("shipping changes failed"));
+            Await.until("a pass fails", () -> notes.toString().contains("shipping changes failed"));
             fault = Fault.NONE;
-            Await.until("a round succeeds", () -> notes.contains("shipping changes works again"));
-            // That round may have read the partitions before the write.
+            Await.until("a pass succeeds", () -> notes.contains("shipping changes works again"));
+            // That pass may have read the partitions before the write.
             Await.until("the write is shipped", () -> restorableUntil() >= written);
         } finally {
             backup.stop();
@@ -611,7 +611,7 @@ class ContinuousBackupTest extends BackupFixture {
             firstBatch.get();
         }
         assertThat(notes).anyMatch(note -> note.contains("has grown meanwhile"));
-        for (int round = 0; round < LogWriter.QUIET_PASSES; round++) {
+        for (int pass = 0; pass < LogWriter.QUIET_PASSES; pass++) {
             ship();
         }
         backup.backUpIfDue();

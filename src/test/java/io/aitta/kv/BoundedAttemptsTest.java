@@ -65,7 +65,7 @@ class BoundedAttemptsTest {
         assertThat(table.run(chase()).getRedis().getInteger()).isEqualTo(501);
 
         assertThat(lastTurn().reruns()).isEqualTo(1);
-        assertThat(table.steps()).noneMatch(LockRequest::hasAll);
+        assertThat(table.lockRequests()).noneMatch(LockRequest::hasAll);
     }
 
     @Test
@@ -95,7 +95,7 @@ class BoundedAttemptsTest {
     void aChainOfElementsLocksOnlyItsKeyAndReadsAheadOnlyWithinThatKey() {
         assertThat(table.run(chaseFields()).getRedis().getInteger()).isEqualTo(3_001);
 
-        assertThat(table.steps()).noneMatch(LockRequest::hasAll);
+        assertThat(table.lockRequests()).noneMatch(LockRequest::hasAll);
         assertThat(lastTurn().roundTrips()).isLessThan(100);
         byte[] prefix = RowLayout.field(ByteString.copyFromUtf8("h"), ByteString.EMPTY);
         var ofKey = ByteString.copyFrom(prefix, 0, prefix.length - 1);

@@ -96,7 +96,7 @@ class CoordinatorTest {
         var batch = IntStream.range(0, 3_000).mapToObj(i -> write("mset", "x" + i, 1, "y" + i, 1));
 
         assertThat(table.runAll(batch.toList())).hasSizeBetween(500, 1_500);
-        assertThat(table.steps()).noneMatch(LockRequest::hasAll);
+        assertThat(table.lockRequests()).noneMatch(LockRequest::hasAll);
     }
 
     @Test
@@ -105,7 +105,7 @@ class CoordinatorTest {
 
         assertThat(table.run(Stream.concat(Stream.of("mset"), pairs).toArray()).hasRejected())
                 .isFalse();
-        assertThat(table.steps()).noneMatch(step -> step.getKeysCount() > 0);
+        assertThat(table.lockRequests()).noneMatch(lock -> lock.getKeysCount() > 0);
         assertThat(lastTurn().roundTrips()).isLessThanOrEqualTo(2);
         assertThat(table.partitions.stream()
                         .mapToInt(each -> each.values().size())

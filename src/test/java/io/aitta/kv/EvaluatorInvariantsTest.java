@@ -145,7 +145,7 @@ class EvaluatorInvariantsTest {
         var younger = block(2);
         push();
 
-        assertBreaks(() -> waiters.served(younger), "out of turn");
+        assertBreaks(() -> waiters.served(younger), "out of order");
     }
 
     @Test

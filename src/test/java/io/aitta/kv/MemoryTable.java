@@ -213,14 +213,14 @@ public final class MemoryTable implements RowSource {
             var get = GetOperation.newBuilder().setRows(read.rows()).build();
             return new TurnMessage.RowsRead(read, partition.get(get, nowMillis).getRows());
         }
-        var step = (TurnMessage.SendLockRequest) message;
+        var lock = (TurnMessage.SendLockRequest) message;
         var outcomes = partition.apply(
                 nowMillis,
-                Operation.newBuilder().setLock(step.lockRequest()).build().toByteArray());
-        return new TurnMessage.LockResponse(step, outcomes.get(0).getLock(), messages.size());
+                Operation.newBuilder().setLock(lock.lockRequest()).build().toByteArray());
+        return new TurnMessage.LockResponse(lock, outcomes.get(0).getLock(), messages.size());
     }
 
-    List<LockRequest> steps() {
+    List<LockRequest> lockRequests() {
         return messages.stream()
                 .flatMap(message -> message instanceof TurnMessage.SendLockRequest sent
                         ? Stream.of(sent.lockRequest())

@@ -42,7 +42,7 @@ class SizeDifferentialTest {
     private static final int MAX_RERUNS = 7;
 
     /** For each partition: the declared keys, three guesses, the whole partition, and the write set. */
-    private static final int MAX_STEPS = 6;
+    private static final int MAX_LOCK_REQUESTS = 6;
 
     @Test
     @Simulator(minSeeds = 8)
@@ -134,9 +134,9 @@ class SizeDifferentialTest {
                 split.runAll(operations.subList(actual.size(), operations.size()))
                         .forEach(outcome ->
                                 actual.add(outcome.toBuilder().clearLockedAt().build()));
-                assertThat(split.steps().size())
-                        .as("the Steps for %s", name)
-                        .isLessThanOrEqualTo(MAX_STEPS * PARTITIONS);
+                assertThat(split.lockRequests().size())
+                        .as("the lock requests for %s", name)
+                        .isLessThanOrEqualTo(MAX_LOCK_REQUESTS * PARTITIONS);
                 // Reading ahead takes a few reads for each bucket, and then one for dozens of rows.
                 assertThat(split.messages.size())
                         .as("the messages for %s", name)

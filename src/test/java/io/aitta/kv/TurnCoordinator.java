@@ -254,9 +254,9 @@ final class TurnCoordinator {
             Runnable fail = () -> respond.accept(new TurnMessage.Failed(message, "no response"));
             // Usually the transport notices a loss before the timeout.
             world.after(world.chance(0.3) ? message.timeoutNanos() : (5 + world.random.nextInt(300)) * MILLI, fail);
-            if (message instanceof TurnMessage.SendLockRequest step) {
-                boolean isFar = world.isMostlyLocal && world.hasFaults && step.partition() == 0;
-                world.after(isFar ? world.random.nextInt(280) * MILLI : 0, () -> sendStep(step, respond));
+            if (message instanceof TurnMessage.SendLockRequest lock) {
+                boolean isFar = world.isMostlyLocal && world.hasFaults && lock.partition() == 0;
+                world.after(isFar ? world.random.nextInt(280) * MILLI : 0, () -> sendLockRequest(lock, respond));
             } else if (message instanceof TurnMessage.ReadRows read) {
                 world.send(() -> world.partitions
                         .get(read.partition())
@@ -265,26 +265,26 @@ final class TurnCoordinator {
             }
         }
 
-        private void sendStep(TurnMessage.SendLockRequest message, Consumer<TurnMessage.Response> respond) {
-            var step = message.lockRequest();
+        private void sendLockRequest(TurnMessage.SendLockRequest message, Consumer<TurnMessage.Response> respond) {
+            var lock = message.lockRequest();
             if (delayedLocks.contains(message.partition())) {
-                world.after(MILLI, () -> sendStep(message, respond));
+                world.after(MILLI, () -> sendLockRequest(message, respond));
                 return;
             }
-            if (step.hasWrites() && missingWriteSets.contains(message.partition())) {
+            if (lock.hasWrites() && missingWriteSets.contains(message.partition())) {
                 return;
             }
-            world.trace(() -> "lock request " + term + "." + step.getTurn().getCounter() + " to " + message.partition()
+            world.trace(() -> "lock request " + term + "." + lock.getTurn().getCounter() + " to " + message.partition()
                     + " locks "
-                    + (step.hasAll()
+                    + (lock.hasAll()
                             ? "all"
-                            : step.getKeysList().stream()
+                            : lock.getKeysList().stream()
                                     .map(ByteString::toStringUtf8)
                                     .toList()));
             boolean dropsWrites = world.bug == TurnBug.WRITE_SET_SENT_ONCE
                     && !sentWriteSets.add(
-                            Map.entry(message.partition(), step.getWrites().getTurn()));
-            var sent = dropsWrites ? step.toBuilder().clearWrites().build() : step;
+                            Map.entry(message.partition(), lock.getWrites().getTurn()));
+            var sent = dropsWrites ? lock.toBuilder().clearWrites().build() : lock;
             world.send(() -> Optional.ofNullable(world.partitions.get(message.partition()))
                     .ifPresent(partition -> partition.lockRequest(sent, (outcomes, index) -> {
                         assertThat(outcomes.get(0).hasLock()).as("%s", outcomes).isTrue();

@@ -123,11 +123,11 @@ class WatermarkReaderTest {
     @Test
     void aKeyThatHasExpiredWhileItWasLockedCountsAsChanged() {
         write("set", "a", 1, "px", 5);
-        step(1, "a");
+        lock(1, "a");
         nowMillis += 10;
-        step(1, "d");
+        lock(1, "d");
         read(divide("get", "{a}other"));
-        step(2);
+        lock(2);
 
         assertThat(read(divide("get", "a"))).isEmpty();
         assertThat(read(divide("get", "a"))).hasSize(1);
@@ -215,7 +215,7 @@ class WatermarkReaderTest {
         return DividedRead.of(Commands.read(command(arguments)), SLOTS);
     }
 
-    private void step(int turn, String... lockedKeys) {
+    private void lock(int turn, String... lockedKeys) {
         var operation = Operation.newBuilder();
         operation.getLockBuilder().getTurnBuilder().setTerm(1).setCounter(turn);
         Stream.of(lockedKeys).map(ByteString::copyFromUtf8).forEach(operation.getLockBuilder()::addKeys);

@@ -539,7 +539,7 @@ final class CheckRules {
                     CHECK_VERDICT_HEALTHY,
                     CHECK_KIND_MOVE,
                     "",
-                    cluster.planned().movesPlanned().getAsInt() + " moves are planned and wait for their turn");
+                    cluster.planned().movesPlanned().getAsInt() + " moves are planned and wait to start");
         } else if (cluster.planned().epoch() < cluster.topology().epoch().value()) {
             about(
                     CHECK_VERDICT_HEALTHY,

@@ -34,7 +34,10 @@ final class RequestReader {
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             .build();
 
-    /** A long exponent, or a long text. Like the parser, it takes the digits of any script. */
+    /**
+     * Matches a number with an exponent of four or more digits, or with 100 or more characters. It matches all Unicode
+     * digits, because protobuf's parser accepts them.
+     */
     private static final Pattern LONG_NUMBER = Pattern.compile("[eE][-+]?\\p{Nd}{4}|^.{100}", Pattern.DOTALL);
 
     private final ApiRoute route;

@@ -50,7 +50,7 @@ final class CollectionEntries {
         }
         var command = RESTORE_PART.with(arguments);
         try {
-            // The arguments are valid or invalid at any time.
+            // The validity of the arguments does not depend on the current time, so pass 0 for it.
             RESTORE_PART.check(command, table, 0);
         } catch (RedisException e) {
             throw invalid(

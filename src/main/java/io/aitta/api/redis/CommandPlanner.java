@@ -99,7 +99,10 @@ public final class CommandPlanner {
         return List.of(fragment);
     }
 
-    /** Such a read may be stale, and so need not show one state either. */
+    /**
+     * Whether the command is a read of several partitions that need not be strong. Such a read need not be atomic
+     * either, so it can bypass the coordinator.
+     */
     private boolean readsReplicasOfSeveralPartitions(SlotRange slots) {
         return command.isRead()
                 && !request.isQueued

@@ -281,10 +281,10 @@ public final class Connection {
             // This precedes the replies, because an element cannot be put back once its reply is written.
             client.isClosing |= endBlockingCommand();
         }
-        PauseReason intake;
+        PauseReason pauseReason;
         boolean mayResumeFragments;
         do {
-            intake = readCommands();
+            pauseReason = readCommands();
             pipeline.beginFragments();
             int unwritten = pipeline.size();
             if (!writeReplies()) {
@@ -299,12 +299,13 @@ public final class Connection {
                 }
                 return;
             }
-        } while (mayResumeFragments || mayResume(intake));
+        } while (mayResumeFragments || mayResume(pauseReason));
         if (hasInputEnded && !client.isClosing && client.waiter != null) {
-            // No event tells that the command has blocked. Its first attempt ends by the request deadline.
+            // Poll, because nothing wakes the connection when the command starts to block. The polling is bounded: the
+            // command's first attempt completes by the request deadline.
             pollTimer.startUnlessRunning();
         }
-        boolean needsInput = intake == PauseReason.NEEDS_INPUT;
+        boolean needsInput = pauseReason == PauseReason.NEEDS_INPUT;
         // Only reading reveals that a blocked client has disconnected.
         socket.setWantsInput(!client.isClosing && (needsInput || client.waiter != null || mustReadAhead()));
         boolean isOver = client.isClosing || hasInputEnded && needsInput;
@@ -349,8 +350,8 @@ public final class Connection {
                 || waiter != null && waiter.isClientGone(endedNanos) && Waiter.unblock(client, Reply.NONE);
     }
 
-    private boolean mayResume(PauseReason intake) {
-        return switch (intake) {
+    private boolean mayResume(PauseReason pauseReason) {
+        return switch (pauseReason) {
             case THROTTLED -> pipeline.takesCommands(writer().size());
             case DRAINING -> pipeline.isEmpty();
             case NEEDS_INPUT, SUSPENDED -> false;

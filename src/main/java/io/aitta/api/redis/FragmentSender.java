@@ -269,7 +269,8 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                 newer -> {
                     var moved =
                             group.stream().map(fragment -> fragment.in(newer)).toList();
-                    // More reads than a pipeline's group are the parts of one command, and have no order.
+                    // A group above MAX_READS consists of the fragments of a single command, which may run in any
+                    // order.
                     var done = moved.size() > PartitionQueue.MAX_READS
                             ? readAll(moved, level, deadlineNanos)
                             : readInOrder(moved, level, deadlineNanos);

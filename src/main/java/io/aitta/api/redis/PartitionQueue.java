@@ -24,7 +24,9 @@ final class PartitionQueue {
     /** Lower than for writes, because all values read by a group are in memory at once. */
     static final int MAX_READS = 32;
 
-    /** For a run of reads of several partitions, each of which limits the bytes of its response. */
+    /**
+     * The maximum size of a group of reads of several partitions. Each partition limits the size of its own response.
+     */
     private static final int MAX_READS_OF_RUN = 256;
 
     /** Follow-up fragments of commands whose first fragments have completed. */

@@ -83,7 +83,7 @@ public final class AtomicKeyScan {
         return parts.isEmpty();
     }
 
-    /** Returns the next keys, in no order. The partitions take turns, so that no snapshot expires unused. */
+    /** Returns the next keys, in no order. The partitions are read round-robin, so that no snapshot expires unused. */
     public CompletionStage<List<Row>> read(long deadlineNanos) {
         Part part = parts.getFirst();
         var rows = part.page.rows();

@@ -39,7 +39,10 @@ record LockBarrier(PartitionAccess partitions, PartitionId partition, long deadl
                         now -> now.fence().equals(seen.fence()) ? after(now) : CompletableFuture.completedFuture(now));
     }
 
-    /** No entry follows the highest index, so the response is a page, whatever the binlog has retained. */
+    /**
+     * Reads the partition's position and locks. It asks for the changes after the highest possible index, which gives
+     * an empty page however much of the binlog has been trimmed.
+     */
     private CompletionStage<ChangesReply.Page> state() {
         return read(new Query.Changes(Long.MAX_VALUE, KeySpan.ALL, 1, false)).thenApply(ChangesReply.Page.class::cast);
     }

@@ -51,7 +51,10 @@ record RestoreChoice(
                 options.overwrite());
     }
 
-    /** A source has at most 1,024 characters, and the tables are needed only to find the period. */
+    /**
+     * Drops the list of lagging tables, so that the period fits into the 1,024 characters of a load's source. The list
+     * is needed only to choose the period.
+     */
     private static ClockPeriod withoutTables(ClockPeriod period) {
         return new ClockPeriod(
                 period.firstBatch(), period.lastBatch(), period.fromMillis(), period.toMillis(), Map.of());

@@ -52,7 +52,10 @@ final class RestoreMeter {
         show(Restore.Phase.LOAD, done, total);
     }
 
-    /** A table is as far as its bytes that were read say, or its buckets that are loaded: a resumed load reads only some bytes. */
+    /**
+     * The progress of one table: the fraction of its bytes that were read, or of its buckets that are loaded, whichever
+     * is higher. Bytes alone would not do, because a resumed load reads only some of them.
+     */
     final class OfTable implements TableLoader.Listener {
         private final long bytesToRead;
 

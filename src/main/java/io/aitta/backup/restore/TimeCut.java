@@ -20,7 +20,7 @@ final class TimeCut {
     enum Side {
         BEFORE,
         AFTER,
-        /** A wrong clock hides on which side the change is. */
+        /** A clock was wrong, so it is unknown whether the change is before or after the wanted time. */
         UNKNOWN
     }
 

@@ -35,7 +35,9 @@ import picocli.CommandLine.Option;
         })
 @JsonResponse(SplitTableResponse.class)
 final class TableSplitCommand extends AdminCliCommand.ForTable {
-    /** Each of these follows from partitions that work independently, so the operator chooses them with the split. */
+    /**
+     * Shown before a split. These differences are inherent in independent partitions, so the operator must accept them.
+     */
     static final String DIFFERENCES =
             """
             A split table differs from a single Redis in these ways, without an error:

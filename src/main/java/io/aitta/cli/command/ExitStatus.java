@@ -9,7 +9,10 @@ public final class ExitStatus {
     public static final int DONE = 0;
     public static final int NOT_FOUND = 1;
 
-    /** The command has run to its end, but has left something out, which its output names. The same number. */
+    /**
+     * The command has completed, but has left something out, which its output names. Shares its value with
+     * {@link #NOT_FOUND}.
+     */
     public static final int INCOMPLETE = NOT_FOUND;
 
     public static final int BAD_INPUT = 2;

@@ -16,7 +16,10 @@ public final class JsonBudget {
     /** Scanning or copying this many bytes counts as one step. */
     private static final int BYTES_PER_STEP = 64;
 
-    /** Replacing a document of the maximum size, a quarter of a request, takes about half of this many requests. */
+    /**
+     * The memory limit of a command, as a multiple of the request size limit. Replacing a document of the maximum size
+     * needs about half of it.
+     */
     private static final int MEMORY_FACTOR = 3;
 
     /** The heap for compiled regular expressions, beyond which all of them are forgotten. */

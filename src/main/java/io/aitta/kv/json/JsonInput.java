@@ -34,7 +34,10 @@ public final class JsonInput {
     private final JsonBudget budget;
     private boolean hasRepeatedNames;
 
-    /** The names of all open objects, and the most that they have been. Only the latter is charged. */
+    /**
+     * The number of member names in all objects that are still open. Memory is charged for its peak,
+     * {@link #chargedNames}.
+     */
     private long openNames;
 
     private long chargedNames;
@@ -97,7 +100,9 @@ public final class JsonInput {
         return value.copy();
     }
 
-    /** Splitting an object leaves one member for each name. */
+    /**
+     * Removes repeated member names at all levels: parsing an object into its members keeps one value for each name.
+     */
     private static void splitAll(JsonValue value) {
         value.children().forEach(JsonInput::splitAll);
     }

@@ -140,7 +140,7 @@ final class RegexTranslation {
         } else if (first == '\\') {
             copyEscape();
         } else if (first == '(' && peek(REPEATED_FLAGS) != null) {
-            // The repetition would apply to the item before that group.
+            // In an expression such as a(?i)*, RE2/J would apply the repetition to the item before the flags.
             throw unsupported("it repeats a group of flags");
         } else {
             mayIgnoreCase |= first == '(' && peek(IGNORE_CASE) != null;

@@ -69,7 +69,8 @@ public final class FollowCommand {
         var action = subcommand(call, call.size() - (hasKey ? 2 : 0));
         return keys -> {
             if (hasKey) {
-                // This redirects the command after a split.
+                // If a split has moved the key, this check fails, and the command is redirected to the key's new
+                // partition.
                 WrongPartition.check(RowLayout.value(call.bytes(call.size() - 1)), keys.slots());
                 awaitCoordinator(keys, call.bytes(call.size() - 1));
             }

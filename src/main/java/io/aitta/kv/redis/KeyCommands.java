@@ -215,7 +215,7 @@ public final class KeyCommands {
                         case REQUEST_TOO_SLOW -> "execution-time";
                         default -> throw exceeded;
                     };
-            // The usual advice is to split the request, which is impossible here.
+            // Replace the usual message. It advises splitting the request, which is impossible for RENAME.
             throw new MeteredRows.LimitExceeded(
                     exceeded.reason,
                     "RENAME copies the value, which exceeds aitta.limits." + setting

@@ -77,7 +77,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      * The most time that is counted between two calls of {@link #checkTime}. A longer gap is a pause of the process or
      * a stall of the disk, which must not make an operation exceed its time limit.
      */
-    private static final long MAX_STEP_NANOS = 200_000_000;
+    private static final long MAX_INTERVAL_NANOS = 200_000_000;
 
     /**
      * The read limit of a write operation, in bytes, unless its size limit is higher. The read limit bounds how long
@@ -95,13 +95,16 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     public static final int ROW_OVERHEAD = 64;
 
     /**
-     * An operation claims {@link WorkMemory} in steps of this size. The first step needs no claim, so that a small
-     * operation never waits for memory.
+     * An operation claims {@link WorkMemory} in increments of this size. The first increment needs no claim, so that a
+     * small operation never waits for memory.
      */
-    private static final int STEP_BYTES = 2 << 20;
+    private static final int INCREMENT_BYTES = 2 << 20;
 
-    /** Replaces {@link #STEP_BYTES} if an entry claims early. With 4,000 primaries, the free steps take 16 MiB. */
-    private static final int SHORT_STEP_BYTES = 4 << 10;
+    /**
+     * Replaces {@link #INCREMENT_BYTES} if an entry claims early. With 4,000 primaries, the unclaimed increments take 16
+     * MiB.
+     */
+    private static final int SHORT_INCREMENT_BYTES = 4 << 10;
 
     private final WorkMemory.Claim memory;
     private final RowBatch batch = new RowBatch();
@@ -158,7 +161,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         this.allowance = allowance;
         this.claimsEarly = claimsEarly;
         this.growthRejection = growthRejection;
-        grantedBytes = claimsEarly ? SHORT_STEP_BYTES : STEP_BYTES;
+        grantedBytes = claimsEarly ? SHORT_INCREMENT_BYTES : INCREMENT_BYTES;
         checkedNanos = timeLimit.clock().getAsLong();
         view = batch.over(base);
     }
@@ -173,7 +176,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /**
      * @param base the rows before this entry
-     * @param claimsEarly whether all operations of the entry together may hold only {@link #SHORT_STEP_BYTES} without
+     * @param claimsEarly whether all operations of the entry together may hold only {@link #SHORT_INCREMENT_BYTES} without
      *     claiming {@link WorkMemory}
      * @param growthRejection the message with which {@link #requireDiskSpace} fails; empty if no disk is nearly full
      */
@@ -262,7 +265,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     public void savepoint(int operationBytes) {
         maxBytes = operationBytes;
         if (!claimsEarly) {
-            grantedBytes = STEP_BYTES;
+            grantedBytes = INCREMENT_BYTES;
         }
         batch.savepoint();
         readBytesAtSavepoint = readBytes;
@@ -352,12 +355,12 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     void checkTime() {
         long now = timeLimit.clock().getAsLong();
-        long step = Math.min(now - checkedNanos, MAX_STEP_NANOS);
-        busyNanos += step;
+        long increment = Math.min(now - checkedNanos, MAX_INTERVAL_NANOS);
+        busyNanos += increment;
         checkedNanos = now;
         if (isReading) {
             isReading = false;
-            diskNanos += step;
+            diskNanos += increment;
             if (diskNanos > timeLimit.nanos()) {
                 throw timeLimitExceeded();
             }
@@ -367,7 +370,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         }
     }
 
-    /** The read ends with the next {@link #checkTime}. */
+    /** Starts to measure the time of a read from the store. The next {@link #checkTime} ends the measurement. */
     private void beginRead() {
         if (countsDiskTime) {
             checkTime();
@@ -392,7 +395,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /**
      * Records the duration of a script. The script measures that itself, because it may compute for longer than
-     * {@link #MAX_STEP_NANOS} without a call of {@link #checkTime}.
+     * {@link #MAX_INTERVAL_NANOS} without a call of {@link #checkTime}.
      */
     void countScriptTime(long nanos) {
         scriptNanos += nanos;
@@ -423,7 +426,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         if (allowance.limitsReads && readBytes - readBytesAtSavepoint > Math.max(MIN_READ_BYTES, maxBytes)) {
             throw new LimitExceeded("read", Math.max(MIN_READ_BYTES, maxBytes));
         }
-        if (bytes > STEP_BYTES) {
+        if (bytes > INCREMENT_BYTES) {
             hold(bytes);
         }
     }
@@ -456,9 +459,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     void hold(long bytes) {
         long left = grantedBytes - bytes;
         if (left < 0) {
-            int step = claimsEarly ? SHORT_STEP_BYTES : STEP_BYTES;
-            memory.add(step - left);
-            left = step;
+            int increment = claimsEarly ? SHORT_INCREMENT_BYTES : INCREMENT_BYTES;
+            memory.add(increment - left);
+            left = increment;
         }
         grantedBytes = left;
     }

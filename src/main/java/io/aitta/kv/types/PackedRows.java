@@ -53,7 +53,10 @@ public final class PackedRows {
         };
     }
 
-    /** A small JSON document is one row, which every write logs anyway, so packing costs it less. */
+    /**
+     * The size limit of a packed collection. Each write to a packed collection logs all its rows. A small JSON document
+     * is logged whole in any case, so its limit is higher.
+     */
     static int maxBytes(ValueType type) {
         return type == ValueType.VALUE_TYPE_JSON ? 2 * MAX_BYTES : MAX_BYTES;
     }

@@ -44,7 +44,7 @@ record GenerationSwitch(TableLoads node, FinishLoadRequest request, TableSetting
         }
         LoadInfo load = TableLoads.find(now, request.getTable(), request.getGeneration());
         var calls = calls();
-        // The seals of an interrupted attempt would reject the reads of this one.
+        // First withdraw any seals that an interrupted attempt has left. They would reject the reads below.
         return abort(load)
                 .thenCompose(unsealed ->
                         LoadCalls.forEach(load.partitions(), partition -> requireComplete(partition, calls)))

@@ -153,7 +153,8 @@ public record TableLoads(
                 .setAfter(after)
                 .setIsLast(read.getNext().isEmpty());
         var appended = calls.send(target.id(), Operation.newBuilder().setRun(run));
-        // An empty run does not count, because the next request would read the same empty partitions again.
+        // An empty run does not count toward the request's limit. It records no progress, so if the request ended here,
+        // the next request would read the same empty partitions again.
         int left = run.getTotals().getRows() == 0 ? runs : runs - 1;
         if (run.getIsLast() || left == 0) {
             return appended;
@@ -227,14 +228,17 @@ public record TableLoads(
                 .filter(id -> id.value().equals(node))
                 .findAny();
         require(holder.isPresent(), "the node holds no replica of " + partition.id());
-        // The first read is cheap, for a command that polls a lagging replica.
+        // First ask only for the replica's progress, so that polling a lagging replica does not read rows each time.
         return calls.read(partition.id(), RunRequest.newBuilder(), holder)
                 .thenApply(read -> requireComplete(read, node))
                 .thenCompose(complete -> calls.read(partition.id(), rows, holder))
                 .thenApply(read -> requireComplete(read, node));
     }
 
-    /** A replica that has not started forwards the read to another node. */
+    /**
+     * Throws unless the replica on {@code node} has all rows. The responding node is checked too, because a replica
+     * that has not started forwards reads to another node.
+     */
     private static RunResponse requireComplete(RunResponse read, String node) {
         if (!read.getNode().equals(node) || !read.getLoad().getProgress().getIsComplete()) {
             throw new LoadFailure(ErrorReason.TOO_STALE, "the replica on node " + node + " does not have all rows yet");

@@ -43,7 +43,10 @@ final class ColdWrites implements Deferral {
     /** @param lane the id of the lane's write session */
     private record Connection(ByteString lane, int number) {}
 
-    /** An operation whose rows were requested. It is its own trial, to learn when its part of the load has ended. */
+    /**
+     * A deferred operation whose rows are being loaded. It wraps the operation's trial, so that it is notified when
+     * those rows are loaded, even if the load continues for other operations.
+     */
     private static final class Requested implements Trial {
         final byte[] operation;
         private final Trial trial;
@@ -183,7 +186,8 @@ final class ColdWrites implements Deferral {
             } else if (!stillLoading.contains(position)) {
                 added.add(new Requested(operation, trialOf(operation, factory), time));
             }
-            // Otherwise its load has ended during the evaluation, and has sent the notice.
+            // In the remaining case, the operation's load completed during the evaluation, and notifies the lane
+            // itself.
         }
         all.addAll(added);
         loads.compute(connection, (same, old) -> unlessFinished(all));
@@ -198,7 +202,10 @@ final class ColdWrites implements Deferral {
         }
     }
 
-    /** On a slow disk, this also delays the writes that were deferred only for their rows, by up to a second. */
+    /**
+     * Runs {@code notice} now, or after the search indexer has caught up if it lags. The reason for a deferral is not
+     * recorded, so a write that was deferred only for its rows may wait here too, for up to a second.
+     */
     private void afterIndexerLag(Runnable notice) {
         var indexer = local.indexer();
         if (indexer != null && indexer.isLagging()) {

@@ -22,7 +22,10 @@ record Generation(boolean beginsWithLoad, BooleanSupplier isHidden, LongPredicat
         return Seals.levelOf(state.getSeal(), isSealWithdrawn);
     }
 
-    /** A replica that lags may still lack rows of the load after the switch. It then has no state that the table ever had. */
+    /**
+     * Whether the replica has applied only a part of the load that created its partition. A lagging replica can be in
+     * this state even after the switch. It must not serve reads, because the table never had that content.
+     */
     boolean isPartial(ApplyStateRecord state) {
         return beginsWithLoad && !state.getLoad().getProgress().getIsComplete();
     }

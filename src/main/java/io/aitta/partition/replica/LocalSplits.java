@@ -91,7 +91,8 @@ public final class LocalSplits {
     }
 
     private boolean mayOwn(PartitionInfo ancestor, SlotRange slots) {
-        // A voter without data may yet get the whole log. The learner of a move gets a snapshot from after the split.
+        // If the ancestor has no data here yet, its role decides. A voter may still receive the whole log, including
+        // the split. A learner that a move has added gets a snapshot from after the split, so it never owns the slots.
         return stored(ancestor.id())
                 .filter(applied ->
                         applied.getAppliedIndex() > 0 && !replicas.unsure().contains(ancestor.id()))

@@ -11,10 +11,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the table's coordinator for a lock request when a primary has held the same locks for a second. A partition must never
- * release a lock by itself, because the coordinator may have committed changes for it. But the coordinator may not know of
- * the lock: its primary may have failed before the turn was committed, or the lock request may have arrived after its turn had
- * ended. Used only by the {@link ReplicaLog} actor.
+ * Asks the table's coordinator to release the locks that a primary has held for a second. A partition must never
+ * release a lock by itself, because the coordinator may have committed changes for it. But the coordinator may not know
+ * of the lock: its primary may have failed before the turn was committed, or the lock request may have arrived after
+ * its turn had ended. Used only by the {@link ReplicaLog} actor.
  */
 final class LockWatch {
     static final Duration INTERVAL = Duration.ofSeconds(1);

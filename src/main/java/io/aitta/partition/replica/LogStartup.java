@@ -110,7 +110,8 @@ final class LogStartup {
         var applyState = local.store().applyState();
         var applied = new LogIndex(applyState.getAppliedIndex());
         if (state.sequenceNumber() == 0 && applied.isAfter(LogIndex.ZERO) && !LocalSplits.isNewChild(applyState)) {
-            // Without its votes and its newest writes, the replica would mistake the store for a snapshot.
+            // The binlog is lost, and with it the replica's votes and newest entries. If Raft started, it would treat
+            // the store as a newly installed snapshot, and would not notice the loss.
             String evidence = "its binlog is missing, but the store has applied it up to " + applied;
             corruption.report("the replica of " + id, evidence);
             throw new IllegalStateException("the replica of " + id + " cannot start: " + evidence);
@@ -145,7 +146,8 @@ final class LogStartup {
     private Input bootstrapOrJoin() {
         var initialVoters = placements
                 .initialVotersOf(id, local.node())
-                // A restored disk may have forgotten a child together with its votes.
+                // On a restored disk, the child of a split joins instead of bootstrapping: it may have voted before,
+                // and the restore may have erased that vote.
                 .filter(voters ->
                         !isDiskRestored.getAsBoolean() || splits.parentOf(id).isEmpty());
         var term = placements.termOf(id);

@@ -81,7 +81,8 @@ public final class RaftTransport {
     /** Starts the connections, and from now on tells the replicas when the health of a node changes. */
     public void start(HealthMonitor health, PeerNetwork connections) {
         health.onNodeChanged(node -> {
-            // Before the replicas hear of the change, and one of them takes over from a stuck primary.
+            // Quarantine the stuck requests before notifying the replicas. Otherwise a replica could take over from a
+            // stuck primary, run the same request, and get stuck too.
             stalls.stuck().quarantine(health.stuckReplicas());
             clock.retain(health.nodes());
             roundTrips.retain(health.nodes());
@@ -93,7 +94,8 @@ public final class RaftTransport {
         connections.start(batch -> {
             receive(batch);
             if (batch.isBulk()) {
-                // Otherwise the journal would queue copies of a large entry from every other node at once.
+                // Read no more bulk data until this entry is persisted. Otherwise the journal's queue could hold a
+                // large entry from every other node at once.
                 connections.holdBulkUntil(persisted(batch));
             }
         });

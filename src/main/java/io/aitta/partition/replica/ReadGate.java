@@ -271,7 +271,7 @@ public final class ReadGate {
             }
             return read;
         } catch (StoreException failure) {
-            // This may be the read that has found the corruption.
+            // Check again: this very read may have detected corruption, and another replica should then serve it.
             if (leavesReadsToPeers()) {
                 return Optional.empty();
             }
@@ -464,7 +464,9 @@ public final class ReadGate {
         };
     }
 
-    /** A replica's thread runs Redis commands one at a time, so the watch can tell which command does not end. */
+    /**
+     * A replica's thread runs Redis commands one at a time, so that the RequestWatch can identify a command that hangs.
+     */
     private Reading readWatched(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         if (gets.size() != 1 || !gets.get(0).hasRedis()) {
             return readFromStore(gets, level, permission, nowMillis);

@@ -27,8 +27,8 @@ public final class ReplicaGauges {
     }
 
     /**
-     * For how long this primary has held the locks of one turn of its table's coordinator, in steps of a second; 0 on other
-     * replicas.
+     * For how long this primary has held the locks of one turn of its table's coordinator, with a resolution of one
+     * second; 0 on other replicas.
      */
     public long lockedMillis() {
         return lockedMillis;

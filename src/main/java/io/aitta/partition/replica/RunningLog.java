@@ -268,7 +268,7 @@ final class RunningLog {
             return LogAction.DONE;
         }
         if (adminCommand instanceof ReplicaCommand.Transfer transfer && health.isStopping(transfer.target())) {
-            // The orchestrator may have decided this before it heard of the stop.
+            // The orchestrator may have chosen the target before it learned that the target's node is stopping.
             perform.response().complete(Optional.of(new Declined(adminCommand, transfer.target() + " is stopping")));
             return LogAction.DONE;
         }

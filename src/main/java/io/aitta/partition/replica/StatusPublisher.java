@@ -11,7 +11,7 @@ import java.util.OptionalLong;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Keeps the {@link ReplicaStatus}, by which other threads serve reads and route requests, in step with
+ * Keeps the {@link ReplicaStatus}, by which other threads serve reads and route requests, consistent with
  * {@link RaftNode}. The log's parent, {@link Replica}, is told of changes that concern it. Used only by the
  * {@link ReplicaLog} actor.
  */

@@ -375,7 +375,8 @@ final class WaitingRequests {
                     .or(() -> primaryByTopology(status))
                     .ifPresent(primary -> forward(primary, ticked));
         } else if (health.hasSlowDisk(local.node())) {
-            // The status shows the transfer until this replica has fsynced its vote. The topology may be seconds ahead.
+            // After a primary transfer, this replica's status changes only when its vote is fsynced. On a slow disk
+            // that takes seconds, so forward to the new primary as soon as the topology names it.
             primaryByTopology().ifPresent(primary -> forward(primary, ticked));
         }
         if (!writes.isEmpty()) {

@@ -49,7 +49,7 @@ final class ChangeTail {
     private final Consumer<ChangeTail> drop;
 
     // Until it is completed or canceled, a request is in one of these three: it waits for new changes, waits for its
-    // turn to be looked up, or has a lookup in progress.
+    // lookup to start, or has a lookup in progress.
     private final ChangeWaiters waiters;
     private final Set<ChangeRequest> queued = new LinkedHashSet<>();
     private final Set<ChangeRequest> lookingUp = new LinkedHashSet<>();

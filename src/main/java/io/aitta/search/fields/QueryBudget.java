@@ -10,8 +10,8 @@ import java.util.function.LongSupplier;
 /** The time and the heap that one query may use. A query that exceeds either fails as a whole. Not thread-safe. */
 public final class QueryBudget {
 
-    /** Memory is claimed in steps of this size, and the first step needs no claim. */
-    private static final int STEP_BYTES = 256 << 10;
+    /** Memory is claimed in increments of this size, and the first increment needs no claim. */
+    private static final int INCREMENT_BYTES = 256 << 10;
 
     private final LongSupplier clock;
 
@@ -21,7 +21,7 @@ public final class QueryBudget {
     private long timeoutMillis;
     private long deadlineNanos;
     private long heldBytes;
-    private long grantedBytes = STEP_BYTES;
+    private long grantedBytes = INCREMENT_BYTES;
 
     /**
      * @param clock monotonic, in nanoseconds
@@ -58,7 +58,7 @@ public final class QueryBudget {
     public void continueWith(QueryBudget request) {
         deadlineNanos = request.deadlineNanos;
         memory = request.memory;
-        grantedBytes = heldBytes + STEP_BYTES;
+        grantedBytes = heldBytes + INCREMENT_BYTES;
         limitTo(timeoutMillis);
     }
 
@@ -95,7 +95,7 @@ public final class QueryBudget {
                     + " MiB of memory; select fewer documents or fields, or give the node a larger heap");
         }
         if (heldBytes > grantedBytes) {
-            long more = heldBytes - grantedBytes + STEP_BYTES;
+            long more = heldBytes - grantedBytes + INCREMENT_BYTES;
             memory.accept(more);
             grantedBytes += more;
         }

@@ -8,7 +8,10 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.LongSupplier;
 
-/** One index of a replica, and the work that its {@link Documents} still owe to the log and to the store. */
+/**
+ * One search index of a replica, with its outstanding work: the changed keys that its {@link Documents} do not reflect
+ * yet, and the part of the store that its build has not scanned.
+ */
 public final class Index<D extends Documents> {
 
     public enum Phase {

@@ -47,7 +47,7 @@ public class Indexer<D extends Documents> {
 
     private Catalog<D> catalog = Catalog.unread();
 
-    /** The indexes that may have work to do, in the order of their turns. Invariant: all others have none. */
+    /** The indexes that may have work to do, in round-robin order. Invariant: all others have none. */
     private final Set<Index<D>> busy = new LinkedHashSet<>();
 
     /** The durable checkpoint; null until the first step has found or written one. */
@@ -308,7 +308,9 @@ public class Indexer<D extends Documents> {
         return followed == view.index();
     }
 
-    /** Gives the busy indexes their turns for one slice, and returns whether any of them can continue at once. */
+    /**
+     * Works on the busy indexes round-robin for one time slice, and returns whether any of them can continue at once.
+     */
     private boolean work(ReplicaView view) {
         long until = clock.getAsLong() + SLICE_NANOS;
         for (int left = busy.size(); left > 0 && !busy.isEmpty(); left--) {

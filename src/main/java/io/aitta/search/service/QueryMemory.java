@@ -23,7 +23,10 @@ final class QueryMemory {
         this.largeReads = largeReads;
     }
 
-    /** The bytes that queries have in the pool, without the byte that makes the pool strict. */
+    /**
+     * The bytes that queries hold in the pool. One byte is always claimed, and is not counted: it keeps a query from
+     * being the pool's only claim, which could exceed the limit.
+     */
     long usedBytes() {
         return pool.usedBytes() - 1;
     }

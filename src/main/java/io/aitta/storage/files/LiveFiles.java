@@ -162,8 +162,8 @@ public final class LiveFiles implements Closeable {
      * file is released after its copy, so the disk needs free space for only one file.
      */
     public void restore() throws IOException {
-        // Manifests and markers are the smallest files. With them in place, a start after a crash knows what is
-        // missing.
+        // Restore the smallest files first, which are the manifests and markers. If the node crashes during the
+        // restore, they tell the next start which files are missing.
         for (var pin : pinned.values().stream()
                 .sorted(Comparator.comparingLong(PinnedFile::bytes))
                 .toList()) {

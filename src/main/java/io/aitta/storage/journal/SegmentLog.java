@@ -278,7 +278,7 @@ final class SegmentLog implements BinlogReader {
 
     private void dropOldest() throws IOException {
         var dead = oldest;
-        // The deletion cannot be undone, so it does not rest on the count of live bytes alone.
+        // Deleting a segment cannot be undone, so check the index as well as the count of live bytes.
         Invariant.check(
                 isOldestDead() && !index.beginsIn(Location.slotOf(dead.number)),
                 "segment %d is deleted although it has live records",

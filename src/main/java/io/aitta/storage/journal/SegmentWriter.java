@@ -91,7 +91,7 @@ final class SegmentWriter implements AutoCloseable {
      */
     private record Halted(String reason) implements State {}
 
-    /** Invariant: no state follows {@link Halted}. */
+    /** Invariant: {@link Halted} is a final state. */
     private volatile State state = new Writing();
 
     private static final class Write<T> {
@@ -172,8 +172,8 @@ final class SegmentWriter implements AutoCloseable {
     private Optional<Throwable> failure() {
         var now = state;
         if (now instanceof Halted halted) {
-            // Without the cause: a replica would take a broken invariant for its own, and report that its data may be
-            // wrong.
+            // Leave out the cause. If the cause is a broken invariant of the journal, a replica would mistake it for
+            // one of its own, and report that its data may be wrong.
             return Optional.of(new JournalException(halted.reason()));
         }
         return now instanceof Failed failed ? Optional.of(failed.cause()) : Optional.empty();

@@ -44,7 +44,7 @@ class CacheAdmission {
 
     /**
      * A row with this bit keeps its slot through one miss of another row. Otherwise two hot rows that share a slot, and
-     * are read in turn, would displace each other for ever.
+     * are read alternately, would displace each other for ever.
      */
     private static final int SECOND_CHANCE = 4;
 

@@ -153,7 +153,10 @@ class CachedRows {
         }
     }
 
-    /** Tests override this, to prove that their model finds the lost rows too. */
+    /**
+     * Checks that no dirty rows remain. Tests disable this check, to prove that their model detects lost rows by
+     * itself.
+     */
     void checkWrittenBack() {
         var now = state;
         Invariant.check(now.active.isEmpty() && now.frozen.isEmpty(), "a write-through begins with dirty rows");

@@ -26,7 +26,7 @@ record DirtyRows(RowVersions rows, int sequence, ApplyStateRecord applyState, lo
     /** What an entry counts without its rows, in bytes. Even then it has an apply state that must be written back. */
     private static final int ENTRY_OVERHEAD = 80;
 
-    /** Nothing is ever added to it. */
+    /** Shared by all empty instances, so it must never be modified. */
     private static final RowVersions NO_ROWS = new RowVersions();
 
     /** An empty set of dirty rows, for a replica whose current apply state is in RocksDB or is being written back. */

@@ -267,8 +267,8 @@ final class Engine {
                 .setTargetFileSizeMultiplier(CompactionSizing.FILE_GROWTH_PER_LEVEL)
                 .setMaxOpenFiles(FileDescriptorLimit.forStore(OPEN_FILES))
                 .setMaxFileOpeningThreads(1)
-                // Otherwise the last reader of compacted files or of a flushed memtable frees them, while its client
-                // waits.
+                // Free obsolete files and memtables in the background. By default their last reader does that, which
+                // delays a client's request.
                 .setAvoidUnnecessaryBlockingIO(true)
                 .setBytesPerSync(1 << 20)
                 .setMaxManifestFileSize(MANIFEST_BYTES)

@@ -509,7 +509,10 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    /** Waits for a writer, but keeps no lock: a slow read must not hold up the next split. */
+    /**
+     * Waits until no writer holds the lock, and returns a stamp for an optimistic read. No read lock is kept, because a
+     * slow read must not block the next split.
+     */
     private long awaitStamp() {
         long stamp = rows.tryOptimisticRead();
         return stamp != 0 ? stamp : rows.tryConvertToOptimisticRead(rows.readLock());

@@ -178,7 +178,9 @@ class RowCache {
         replicas.remove(rows);
     }
 
-    /** Keeps this much of the memory for clean rows free, as far as there is any, until the next call. */
+    /**
+     * Reduces the capacity for clean rows to its maximum minus {@code bytes}, or to 0. Replaces any earlier reduction.
+     */
     final void lend(long bytes) {
         clean.policy().eviction().ifPresent(limit -> limit.setMaximum(Math.max(0, maxCleanBytes - bytes)));
     }

@@ -161,21 +161,21 @@ public final class Joiner {
     // ---- events -------------------------------------------------------------------------------------------------
 
     /** Call this at once, and then every {@link #TICK}. */
-    public List<JoinerAction> tick(JoinerView situation) {
-        advance(situation);
+    public List<JoinerAction> tick(JoinerView view) {
+        advance(view);
         return takeActions();
     }
 
     /** Handles a greeting from another node. */
-    public List<JoinerAction> greeted(JoinerGreeting greeting, JoinerView situation) {
+    public List<JoinerAction> greeted(JoinerGreeting greeting, JoinerView view) {
         boolean isOutside = (state == State.SEARCHING || state == State.JOINING)
-                && !situation.members().hasSelf();
-        var problem = isOutside ? greeting.versionProblem(remembered, situation.topology()) : Optional.<String>empty();
+                && !view.members().hasSelf();
+        var problem = isOutside ? greeting.versionProblem(remembered, view.topology()) : Optional.<String>empty();
         if (problem.isPresent()) {
             exit(new JoinerAction.Stop(problem.get()));
         } else {
-            respond(greeting, situation);
-            actOn(greeting, situation);
+            respond(greeting, view);
+            actOn(greeting, view);
         }
         return takeActions();
     }
@@ -185,16 +185,16 @@ public final class Joiner {
      *
      * @param cannotReachUs whether this node listens on a loopback address, and the probed node does not
      */
-    public List<JoinerAction> probed(String address, Port port, boolean cannotReachUs, JoinerView situation) {
+    public List<JoinerAction> probed(String address, Port port, boolean cannotReachUs, JoinerView view) {
         endProbe(address);
         if (!state.isFinal() && cannotReachUs && settings.seeds().contains(address)) {
             // The same check at startup missed this seed, because its name did not resolve yet.
             exit(new JoinerAction.StopAsUnreachable(address));
         } else {
             election.probed(address, port);
-            if (port == Port.OPEN && formerAddresses(situation).contains(address)) {
+            if (port == Port.OPEN && formerAddresses(view).contains(address)) {
                 // A survivor must respond, so that it gets the new topology.
-                greet(address, mayBeSurvivor(address, situation), situation.now(), situation);
+                greet(address, mayBeSurvivor(address, view), view.now(), view);
             }
         }
         return takeActions();
@@ -220,28 +220,28 @@ public final class Joiner {
 
     // ---- greetings ----------------------------------------------------------------------------------------------
 
-    private void respond(JoinerGreeting greeting, JoinerView situation) {
+    private void respond(JoinerGreeting greeting, JoinerView view) {
         Announcement other = greeting.announcement();
-        var succession = new Succession(situation.topology());
+        var succession = new Succession(view.topology());
         boolean isOfFormerCluster = succession.hasReplaced(other.cluster());
-        election.receive(isOfFormerCluster || settings.isToForce() ? other.withoutCluster() : other, situation.now());
-        fence.receive(greeting, clusterId(situation), situation.now());
+        election.receive(isOfFormerCluster || settings.isToForce() ? other.withoutCluster() : other, view.now());
+        fence.receive(greeting, clusterId(view), view.now());
         if (succession.mayAdmit(other.node(), other.cluster())) {
             // The other node decides whether the new topology lists its data directory. If not, the greeting that
             // follows tells it that its cluster was replaced, and it stops.
-            actions.add(new JoinerAction.OfferSuccessor(other.address(), situation.topology()));
+            actions.add(new JoinerAction.OfferSuccessor(other.address(), view.topology()));
         }
         if (greeting.request() || isOfFormerCluster) {
-            send(other.address(), false, situation.topology().formerClusterIds(), situation.now(), situation);
+            send(other.address(), false, view.topology().formerClusterIds(), view.now(), view);
         }
     }
 
-    private void actOn(JoinerGreeting greeting, JoinerView situation) {
+    private void actOn(JoinerGreeting greeting, JoinerView view) {
         Announcement other = greeting.announcement();
-        String cluster = clusterId(situation);
+        String cluster = clusterId(view);
         if (!state.isFinal() && greeting.formerClusters().contains(cluster)) {
             exit(
-                    situation.hasData()
+                    view.hasData()
                             ? new JoinerAction.Stop(Rejection.replacedCluster(cluster, other.cluster(), other.node()))
                             : new JoinerAction.RestartToForget());
             return;
@@ -249,11 +249,11 @@ public final class Joiner {
         if (!state.isFinal() && settings.isToForce() && greeting.hasData()) {
             exit(new JoinerAction.Stop(Rejection.notTheOnlySurvivor(other.node(), other.address())));
         }
-        if (!state.isFinal() && situation.members().hasSelf()) {
-            if (MergeRule.mustJoin(other, cluster, situation)) {
+        if (!state.isFinal() && view.members().hasSelf()) {
+            if (MergeRule.mustJoin(other, cluster, view)) {
                 exit(new JoinerAction.RestartToMerge(other.address(), other.members()));
             } else {
-                reviewFence(situation);
+                reviewFence(view);
             }
             return;
         }
@@ -261,64 +261,64 @@ public final class Joiner {
             String host = other.address().substring(0, other.address().lastIndexOf(':'));
             actions.add(new JoinerAction.Introduce(other.node(), host, greeting.replicationPort()));
         }
-        advance(situation);
+        advance(view);
     }
 
     // ---- the states ---------------------------------------------------------------------------------------------
 
-    private void advance(JoinerView situation) {
+    private void advance(JoinerView view) {
         if (state.isFinal()) {
             return;
         }
-        reviewFence(situation);
-        var calls = situation.calls();
+        reviewFence(view);
+        var calls = view.calls();
         if (!hasReportedConflict) {
             calls.conflict().map(JoinerAction.ReportConflict::new).ifPresent(actions::add);
         }
         hasReportedConflict = calls.conflict().isPresent();
         if (calls.reasonToStop().isPresent()) {
             exit(new JoinerAction.Stop(calls.reasonToStop().get()));
-        } else if (situation.members().hasSelf()) {
-            lookForOtherClusters(situation);
+        } else if (view.members().hasSelf()) {
+            lookForOtherClusters(view);
         } else if (state == State.MEMBER) {
             // The node has left the cluster, so there is nothing more to do.
             finish();
         } else {
-            search(situation);
+            search(view);
         }
     }
 
-    private void reviewFence(JoinerView situation) {
-        var why = fence.review(situation.topology(), situation.now());
+    private void reviewFence(JoinerView view) {
+        var why = fence.review(view.topology(), view.now());
         if (!why.equals(whyFenced)) {
             whyFenced = why;
             actions.add(new JoinerAction.SetFence(why));
         }
     }
 
-    private void search(JoinerView situation) {
-        long now = situation.now();
+    private void search(JoinerView view) {
+        long now = view.now();
         if (state == State.JOINING && now - joiningSince > JOIN_TIMEOUT) {
             enter(State.SEARCHING);
         }
         if (state == State.SEARCHING) {
-            carryOut(election.decide(now), situation);
+            carryOut(election.decide(now), view);
         }
         // Keep asking while joining: if the join fails, the earlier responses will be stale.
         if (!election.vote().equals(askedWithVote) || now - askedAt > ASK_AGAIN) {
-            askAll(situation);
+            askAll(view);
         }
     }
 
-    private void carryOut(Step step, JoinerView situation) {
+    private void carryOut(Step step, JoinerView view) {
         if (step instanceof Step.Wait wait) {
             actions.add(new JoinerAction.ReportWait(wait.why()));
         } else if (step instanceof Step.Begin) {
-            begin(situation);
+            begin(view);
         } else if (step instanceof Step.Join running) {
             String why = "it is joining through " + running.address() + ". The members must be able to reach it at "
                     + settings.address() + ", and a majority of them must be running to remove unreachable ones";
-            attempt(new JoinerAction.Join(running.address()), why, situation.now());
+            attempt(new JoinerAction.Join(running.address()), why, view.now());
         } else if (step instanceof Step.Reject reject) {
             exit(new JoinerAction.Stop(reject.message()));
         } else {
@@ -326,15 +326,15 @@ public final class Joiner {
         }
     }
 
-    private void begin(JoinerView situation) {
-        var reasonNotTo = situation.calls().reasonNotToBegin();
+    private void begin(JoinerView view) {
+        var reasonNotTo = view.calls().reasonNotToBegin();
         if (reasonNotTo.isPresent()) {
             actions.add(new JoinerAction.ReportWait(reasonNotTo.get()));
         } else if (settings.isToForce()) {
             exit(new JoinerAction.RestartToForce());
         } else {
             election.begun();
-            attempt(new JoinerAction.Begin(), "it is beginning the cluster", situation.now());
+            attempt(new JoinerAction.Begin(), "it is beginning the cluster", view.now());
         }
     }
 
@@ -347,22 +347,22 @@ public final class Joiner {
     }
 
     /** A member looks for other parts of its own cluster, and for nodes of the clusters that its own has replaced. */
-    private void lookForOtherClusters(JoinerView situation) {
+    private void lookForOtherClusters(JoinerView view) {
         if (state != State.MEMBER) {
             enter(State.MEMBER);
             actions.add(new JoinerAction.SlowDown());
-            if (situation.members().count() == 1) {
+            if (view.members().count() == 1) {
                 // The nodes that have voted for this node can join now, and need not wait for their next request.
-                askAll(situation);
+                askAll(view);
             }
         }
-        long now = situation.now();
-        if (fence.isLifted() ? now - askedAt > ASK_AS_MEMBER && !situation.hasMajority() : now - askedAt > ASK_AGAIN) {
-            askAll(situation);
+        long now = view.now();
+        if (fence.isLifted() ? now - askedAt > ASK_AS_MEMBER && !view.hasMajority() : now - askedAt > ASK_AGAIN) {
+            askAll(view);
         }
         if (now - probedFormerAt >= PROBE_FORMER) {
             probedFormerAt = now;
-            formerAddresses(situation).forEach(this::probe);
+            formerAddresses(view).forEach(this::probe);
         }
     }
 
@@ -382,22 +382,22 @@ public final class Joiner {
 
     // ---- between nodes ------------------------------------------------------------------------------------------
 
-    private void askAll(JoinerView situation) {
-        long now = situation.now();
+    private void askAll(JoinerView view) {
+        long now = view.now();
         askedAt = now;
         askedWithVote = election.vote();
-        var members = situation.members().addresses();
+        var members = view.members().addresses();
         // The election counts only the responses to requests that were sent after this node's vote, and the node may
         // have voted in this very event.
         long sentAt = now + 1;
-        var asked = election.contactsWith(situation.calls().addressToJoin());
+        var asked = election.contactsWith(view.calls().addressToJoin());
         if (fence.isLifted()) {
-            asked.removeAll(MergeRule.addressesHere(clusterId(situation), situation.members()));
+            asked.removeAll(MergeRule.addressesHere(clusterId(view), view.members()));
         } else {
             asked.addAll(members);
             asked.remove(settings.address());
         }
-        asked.forEach(address -> greet(address, true, sentAt, situation));
+        asked.forEach(address -> greet(address, true, sentAt, view));
         if (now - probedSilentAt >= PROBE_AGAIN) {
             probedSilentAt = now;
             election.silent(now).stream()
@@ -418,59 +418,59 @@ public final class Joiner {
     }
 
     /** Sends a greeting that is not a response. */
-    private void greet(String address, boolean request, long sentAt, JoinerView situation) {
+    private void greet(String address, boolean request, long sentAt, JoinerView view) {
         // Do not tell a survivor of a failover yet that its cluster was replaced, because it would stop. When it
         // responds, respond() sends it the new topology first.
-        List<String> formerClusters = mayBeSurvivor(address, situation)
-                ? List.of()
-                : situation.topology().formerClusterIds();
-        send(address, request, formerClusters, sentAt, situation);
+        List<String> formerClusters =
+                mayBeSurvivor(address, view) ? List.of() : view.topology().formerClusterIds();
+        send(address, request, formerClusters, sentAt, view);
     }
 
-    private void send(String address, boolean request, List<String> formerClusters, long sentAt, JoinerView situation) {
-        announcementFor(address, sentAt, situation)
+    private void send(String address, boolean request, List<String> formerClusters, long sentAt, JoinerView view) {
+        announcementFor(address, sentAt, view)
                 .map(announcement -> new JoinerGreeting(
                         announcement,
                         request,
                         settings.replicationPort(),
-                        situation.topology().knownClusterVersion(),
+                        view.topology().knownClusterVersion(),
                         Release.CURRENT.maxVersion(),
-                        situation.hasData(),
+                        view.hasData(),
                         formerClusters,
-                        !fence.vouches(situation.topology())))
+                        !fence.vouches(view.topology())))
                 .ifPresent(greeting -> actions.add(new JoinerAction.Greet(address, greeting)));
     }
 
     /** Empty if this node must stay silent. */
-    private Optional<Announcement> announcementFor(String address, long sentAt, JoinerView situation) {
-        var members = situation.members();
-        if (situation.isRemoved()) {
-            // The stale member list of a removed node is larger than the real one, so starting nodes would prefer it.
-            // And the word of a node that has adopted another cluster would lift the fence of the former nodes.
+    private Optional<Announcement> announcementFor(String address, long sentAt, JoinerView view) {
+        var members = view.members();
+        if (view.isRemoved()) {
+            // A removed node stays silent. Its stale member list is larger than the real one, so starting nodes would
+            // prefer to join it. And if it has adopted another cluster, its greeting would lift the fence of the old
+            // cluster's nodes.
             return Optional.empty();
         }
         if (members.hasSelf()) {
             return Optional.of(
-                    election.announcementFor(address, sentAt, clusterId(situation), members.count(), members.oldest()));
+                    election.announcementFor(address, sentAt, clusterId(view), members.count(), members.oldest()));
         }
         // Others cannot join a node that is leaving, and that node will not begin a cluster.
         boolean isLeaving = state == State.MEMBER || state == State.LEAVING;
         return isLeaving ? Optional.empty() : Optional.of(election.announcementFor(address, sentAt));
     }
 
-    private String clusterId(JoinerView situation) {
-        String known = situation.topology().clusterId();
+    private String clusterId(JoinerView view) {
+        String known = view.topology().clusterId();
         return known.isEmpty() ? remembered : known;
     }
 
-    private boolean mayBeSurvivor(String address, JoinerView situation) {
-        return new Succession(situation.topology())
+    private boolean mayBeSurvivor(String address, JoinerView view) {
+        return new Succession(view.topology())
                 .survivorAddresses(settings.lastSeen())
                 .contains(address);
     }
 
-    private Set<String> formerAddresses(JoinerView situation) {
-        return new Succession(situation.topology()).formerAddresses(settings.lastSeen(), situation.members());
+    private Set<String> formerAddresses(JoinerView view) {
+        return new Succession(view.topology()).formerAddresses(settings.lastSeen(), view.members());
     }
 
     private List<JoinerAction> takeActions() {

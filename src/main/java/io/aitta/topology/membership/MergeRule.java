@@ -17,11 +17,11 @@ final class MergeRule {
      *
      * @param cluster the id of the member's cluster; empty if it is not bootstrapped yet
      */
-    static boolean mustJoin(Announcement other, String cluster, JoinerView situation) {
-        var members = situation.members();
+    static boolean mustJoin(Announcement other, String cluster, JoinerView view) {
+        var members = view.members();
         return isElsewhere(other, cluster, members)
-                && !situation.hasMajority()
-                && !isRemovedByThisSide(other, situation)
+                && !view.hasMajority()
+                && !isRemovedByThisSide(other, view)
                 && SeedElection.isBetter(other, cluster, members.count(), members.oldest());
     }
 
@@ -49,9 +49,9 @@ final class MergeRule {
      * it has more members. That is so if this side has the quorum, the other side still lists members of this side, and
      * the cluster has distant nodes ({@link Regions#distantNodes}), which do not count for a quorum.
      */
-    private static boolean isRemovedByThisSide(Announcement other, JoinerView situation) {
-        var topology = situation.topology();
-        var here = situation.members().nodes();
+    private static boolean isRemovedByThisSide(Announcement other, JoinerView view) {
+        var topology = view.topology();
+        var here = view.members().nodes();
         return !new Regions(topology).distantNodes().isEmpty()
                 && other.members() + here.size() > topology.nodes().size()
                 && DowningRule.hasQuorum(here, JoinerView.nodesOf(topology), topology);

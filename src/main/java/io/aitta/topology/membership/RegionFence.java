@@ -33,7 +33,7 @@ import java.util.stream.Collectors;
 final class RegionFence {
     private static final int MAX_NAMED = 5;
 
-    /** The last word of a node whose data directory belongs to the cluster. */
+    /** What the latest greeting of another node of this cluster has reported, and when it arrived. */
     private record Witness(boolean vouches, long atNanos) {}
 
     private final NodeId self;
@@ -49,7 +49,7 @@ final class RegionFence {
     /** @param cluster the id of this node's cluster */
     void receive(JoinerGreeting greeting, String cluster, long now) {
         var other = greeting.announcement();
-        // A node without data may have lost the disk with which it has taken over.
+        // A node without data is no witness: it may have taken part in a failover, and lost its disk since.
         if (greeting.hasData() && other.cluster().equals(cluster)) {
             witnesses.put(other.node(), new Witness(other.members() > 0 && !greeting.abstains(), now));
         } else {

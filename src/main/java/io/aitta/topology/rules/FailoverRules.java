@@ -110,8 +110,9 @@ public final class FailoverRules {
     }
 
     /**
-     * The survivors, in the order in which they adopt the new cluster. The failover is decided when the first has done
-     * so, and must be fenced from then on. So the first is one that most nodes wait for when they start.
+     * The survivors, in the order in which they adopt the new cluster. The failover takes effect with the first
+     * adoption, after which the old cluster must not serve again. So the first survivor is one whose response most of
+     * the old nodes need before they lift their fences at startup.
      */
     public static List<NodeInfo> inOrderOfAdoption(Topology last, Set<NodeId> survivors) {
         Set<String> ofVoters = new Regions(last).ofVoters();

@@ -36,10 +36,10 @@ public final class KeyLoad implements AutoCloseable {
     private static final int BUFFER_DIVISOR = 16;
 
     /**
-     * Parts are sorted in fragments of this size, and a shorter one ends a part. A merge holds a row of each file, and 1 TB makes up to
-     * 190 files, so whole values of 16 MiB would not fit into the heap.
+     * A {@link KeyPart} is sorted as chunks of this size, of which the last is shorter. The merge sort holds one row of
+     * each file, and 1 TB makes up to 190 files, so whole values of 16 MiB would not fit into the heap.
      */
-    private static final int FRAGMENT_BYTES = 16 << 10;
+    private static final int CHUNK_BYTES = 16 << 10;
 
     /** Hears of the keys that {@link #rows} leaves out. Is called by several threads at once, and may throw to end the load. */
     @FunctionalInterface
@@ -95,12 +95,12 @@ public final class KeyLoad implements AutoCloseable {
     }
 
     private synchronized void put(byte[] rowKey, byte[] part) {
-        if (part.length < FRAGMENT_BYTES) {
+        if (part.length < CHUNK_BYTES) {
             parts.put(rowKey, part);
             return;
         }
-        for (int at = 0; at <= part.length; at += FRAGMENT_BYTES) {
-            parts.put(rowKey, Arrays.copyOfRange(part, at, Math.min(part.length, at + FRAGMENT_BYTES)));
+        for (int at = 0; at <= part.length; at += CHUNK_BYTES) {
+            parts.put(rowKey, Arrays.copyOfRange(part, at, Math.min(part.length, at + CHUNK_BYTES)));
         }
     }
 
@@ -142,18 +142,17 @@ public final class KeyLoad implements AutoCloseable {
 
     /** The encoded {@link KeyPart}s of a bucket, under the row keys of their keys. */
     Iterator<RowSorter.Row> partsOf(int bucket) {
-        var fragments = parts.read(bucket);
-        return Iterators.transform(
-                fragments, first -> first.content().length < FRAGMENT_BYTES ? first : join(first, fragments));
+        var chunks = parts.read(bucket);
+        return Iterators.transform(chunks, first -> first.content().length < CHUNK_BYTES ? first : join(first, chunks));
     }
 
     private static RowSorter.Row join(RowSorter.Row first, Iterator<RowSorter.Row> rest) {
-        var fragments = new ArrayList<byte[]>();
-        fragments.add(first.content());
-        while (fragments.get(fragments.size() - 1).length == FRAGMENT_BYTES) {
-            fragments.add(rest.next().content());
+        var chunks = new ArrayList<byte[]>();
+        chunks.add(first.content());
+        while (chunks.get(chunks.size() - 1).length == CHUNK_BYTES) {
+            chunks.add(rest.next().content());
         }
-        return new RowSorter.Row(first.key(), Bytes.concat(fragments.toArray(byte[][]::new)));
+        return new RowSorter.Row(first.key(), Bytes.concat(chunks.toArray(byte[][]::new)));
     }
 
     /** Moves the keys so far out of the heap, for a caller that goes on with another table. */

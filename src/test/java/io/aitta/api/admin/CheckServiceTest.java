@@ -771,10 +771,7 @@ class CheckServiceTest {
         planned = OptionalInt.empty();
         assertThat(onlyFinding().getKind()).isEqualTo(CheckKind.CHECK_KIND_ORCHESTRATOR);
         planned = OptionalInt.of(4);
-        finds(
-                CheckVerdict.CHECK_VERDICT_HEALTHY,
-                CheckKind.CHECK_KIND_MOVE,
-                "4 moves are planned and wait for their turn");
+        finds(CheckVerdict.CHECK_VERDICT_HEALTHY, CheckKind.CHECK_KIND_MOVE, "4 moves are planned and wait to start");
         assertThat(check(ONE_LOOK_MILLIS).getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
     }
 
@@ -962,7 +959,7 @@ class CheckServiceTest {
         planned = OptionalInt.empty();
         assertThat(beforeRestart()).singleElement().asString().startsWith("the orchestrator does not respond");
         planned = OptionalInt.of(2);
-        assertThat(beforeRestart()).containsExactly("2 moves are planned and wait for their turn");
+        assertThat(beforeRestart()).containsExactly("2 moves are planned and wait to start");
 
         planned = OptionalInt.of(0);
         var removal = PlannedMove.remove(new PartitionId("users", 1, 0), new NodeId("n003"), MOVE_CAUSE_MANUAL);

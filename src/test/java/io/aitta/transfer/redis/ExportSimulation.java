@@ -402,7 +402,7 @@ final class ExportSimulation implements RedisExporter.Listener {
         redis.call("CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", isAllowed ? "allkeys-lru" : "noeviction");
     }
 
-    /** Lets another exporter take over for one round, while a request of the first is on its way. */
+    /** Lets another exporter take over for one pass, while a request of the first is on its way. */
     private void runSecondExporter() throws IOException {
         if (scenario != Scenario.COPY) {
             var second = new RedisExporter[1];

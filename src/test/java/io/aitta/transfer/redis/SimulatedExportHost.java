@@ -9,7 +9,7 @@ import java.util.function.BooleanSupplier;
 
 /** The machine of an exporter. Its time passes only while the exporter sleeps, and its disk can be full. */
 final class SimulatedExportHost implements RedisExporter.Host {
-    /** The clock oversleeps, so that {@code --finish} needs few idle rounds. */
+    /** The clock oversleeps, so that {@code --finish} needs few idle passes. */
     private static final Duration MIN_SLEEP = Duration.ofMillis(600);
 
     private final Runnable onSleep;

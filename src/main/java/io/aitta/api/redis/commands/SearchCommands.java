@@ -25,7 +25,10 @@ final class SearchCommands {
 
     private SearchCommands() {}
 
-    /** FT.CREATE. The partition has the last word, but does not know of a split that has only been requested. */
+    /**
+     * FT.CREATE. The partition itself rejects an index after a split, but a split that has only been requested must be
+     * checked here.
+     */
     static Plan create(Request request) {
         if (request.table().partitions() > 1) {
             throw new RedisException(IndexCommands.ONE_PARTITION);

@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The listening sockets of the Redis and Sentinel ports, and the event loops of their connections. The first loop also
- * accepts all connections, and assigns them to the loops in turn. Thread-safe.
+ * accepts all connections, and assigns them to the loops round-robin. Thread-safe.
  */
 public final class Sockets {
     private static final Logger LOG = LoggerFactory.getLogger(Sockets.class);
@@ -174,7 +174,9 @@ public final class Sockets {
 
     /** Keeps buffers in the heap, which has a budget. Netty's pools would hold native memory, which has none. */
     private static final class HeapAllocator extends AbstractByteBufAllocator {
-        /** Serves the small reads of one event loop in turn. A TLS handler keeps it while a record is incomplete. */
+        /**
+         * The buffer that all small reads of one event loop reuse. A TLS handler keeps it while a record is incomplete.
+         */
         private final ByteBuf reused = heapBuffer(SMALL_READ_BYTES, SMALL_READ_BYTES);
 
         @Override

@@ -76,7 +76,7 @@ final class JsonCall {
                 : new RedisException("ERR " + e.getMessage());
     }
 
-    /** The path at a position; the legacy root if the arguments end before that position. */
+    /** The path in the argument at a position; the legacy root if the arguments end before that position. */
     static JsonPath path(Invocation call, int position) {
         return position < call.size() ? JsonPath.parse(call.text(position)) : JsonPath.LEGACY_ROOT;
     }

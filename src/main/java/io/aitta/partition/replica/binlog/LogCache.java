@@ -32,7 +32,7 @@ public final class LogCache {
 
     private final HeapPool pool;
 
-    /** All cached entries, the oldest first, and some that their tails have dropped. */
+    /** All cached entries, the oldest first, possibly including entries that their {@link Tail} has already dropped. */
     @GuardedBy("this")
     private final Queue<Added> added = new ArrayDeque<>();
 

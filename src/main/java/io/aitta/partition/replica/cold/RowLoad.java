@@ -53,10 +53,13 @@ final class RowLoad {
     /** How many rows a trial may guess in one pass, at the least effort. */
     private static final int GUESSES = 10_000;
 
-    /** A guess saves one wait for the disk, in which a trial could use about this many rows that are in memory. */
+    /**
+     * The cost of one disk read, in reads of rows in memory. Each pass repeats all reads of its trial, so guessing pays
+     * off only if the trial finds at least one missing row in this many reads.
+     */
     private static final int READS_PER_GUESS = 32;
 
-    /** A pass with fewer guesses has not been worth its hand-overs between threads. */
+    /** If a pass finds fewer missing rows than this, its thread handoffs cost more than its parallel reads save. */
     private static final int FEW_GUESSES = 8;
 
     private static final int MIN_WAITS = 64;
@@ -67,8 +70,10 @@ final class RowLoad {
     /** How many bytes of a guessed range are loaded: two blocks. The next pass reads the rest, if it needs more. */
     private static final int RANGE_BYTES = 16 << 10;
 
-    /** The heap for the keys of guessed rows is claimed in steps of this size. The first step needs no claim. */
-    private static final int KEY_STEP_BYTES = 3 << 19;
+    /**
+     * The heap for the keys of guessed rows is claimed in increments of this size. The first increment needs no claim.
+     */
+    private static final int KEY_INCREMENT_BYTES = 3 << 19;
 
     /**
      * The heap bytes that tracking a key takes beyond the key itself: a map entry, a queue node, a {@link ByteBuffer},
@@ -109,7 +114,7 @@ final class RowLoad {
     private long keyBytes;
 
     /**
-     * @param maxTasks how many tasks the load may have queued or running, so that a large request takes turns with the others
+     * @param maxTasks how many tasks the load may have queued or running, so that a large request does not starve the others
      * @param keyMemory an empty claim, which the load closes
      */
     RowLoad(
@@ -191,9 +196,9 @@ final class RowLoad {
 
     /** Returns false if the node has no memory for tracking another key. */
     private synchronized boolean reserveKey(int bytes) {
-        if (keyBytes + bytes + KEY_OVERHEAD > KEY_STEP_BYTES + keyMemory.bytes()) {
+        if (keyBytes + bytes + KEY_OVERHEAD > KEY_INCREMENT_BYTES + keyMemory.bytes()) {
             try {
-                keyMemory.add(KEY_STEP_BYTES);
+                keyMemory.add(KEY_INCREMENT_BYTES);
             } catch (WorkMemory.Exhausted full) {
                 return false;
             }

@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
 public final class StuckReplicas {
     private static final Logger LOG = LoggerFactory.getLogger(StuckReplicas.class);
 
-    /** A request may run twice for one entry. */
+    /** How many execution time limits a task may take, because a request may be evaluated twice for one entry. */
     private static final int LIMITS_PER_TASK = 2;
 
     /** For work that has no time limit, such as encoding or applying an entry of the maximum size. */
@@ -161,7 +161,10 @@ public final class StuckReplicas {
                 && all.contains(new Fault.StuckReplica(partition, fingerprintOf(request)));
     }
 
-    /** Leaves out what differs between two attempts. Nodes of different releases must compute the same value. */
+    /**
+     * A hash that identifies a request across retries, so it leaves out the write session, the seed and the watched
+     * keys. Nodes of different releases must compute the same value.
+     */
     private static long fingerprintOf(MessageLite request) {
         MessageLite content = request;
         if (content instanceof Operation operation) {

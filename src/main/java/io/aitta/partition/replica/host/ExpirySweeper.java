@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * ({@code ReplicaGauges.expiryLagMillis}). There is one sweeper for each node.
  *
  * <p>The sweeper makes removal timely, even in a partition that gets no writes. A partition has one removal write in
- * progress at a time, until no expired key is left. These writes take turns with the clients' writes in the partition's
+ * progress at a time, until no expired key is left. These writes alternate with the clients' writes in the partition's
  * queue. The sweeper need not outrun the clients: {@link io.aitta.kv.Evaluator} makes their writes remove more expired
  * keys than they add.
  */
@@ -132,8 +132,8 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
             return;
         }
         if (!replica.acceptsWrites()) {
-            // The switch or the cancellation that ends this state changes no replica, so the next check must not be
-            // skipped.
+            // The partition is sealed or being loaded. That ends with a topology change, which does not count as a
+            // change of any replica. So force the next check, which would otherwise be skipped on an idle node.
             earliestExpiryMillis = 0;
             replica.gauges().setExpiryLagMillis(0);
             return;

@@ -176,14 +176,14 @@ public final class PrimaryTransfer {
     private void requestSome(List<Candidate> candidates, int maxConcurrent) {
         var waiting = new ArrayList<>(candidates);
         waiting.removeIf(candidate -> candidate.status().transferring());
-        // Otherwise the transfers that are declined each time could hold up all others.
+        // Shuffle, so that transfers which are declined again and again do not use up maxConcurrent each time.
         Collections.shuffle(waiting);
         waiting.stream()
                 .limit(Math.max(0, maxConcurrent - (candidates.size() - waiting.size())))
                 .forEach(candidate -> request(candidate, candidate.successors().iterator()));
     }
 
-    /** Tries the successors in turn, because a primary declines a transfer to a replica that lags. */
+    /** Tries the successors one after the other, because a primary declines a transfer to a replica that lags. */
     private void request(Candidate candidate, Iterator<NodeId> successors) {
         if (successors.hasNext()) {
             var replica = candidate.replica();

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Only {@value #MAX_STARTING} replicas start at a time, so that {@code _meta} and the replicas that are already
  * running do not wait behind thousands of replays. {@code _meta} starts first. All nodes start the other replicas in
  * the same order, so after a restart of the cluster, the first partitions have primaries while the last are being
- * replayed. A request starts its replica out of turn.
+ * replayed. A request starts its replica immediately.
  *
  * <p>A removal that has started is always completed. The store records it before the first row is removed, so that it
  * continues after a crash. If the replica is assigned to this node again during the removal, it starts without data

@@ -290,7 +290,7 @@ public final class BulkReads implements BulkReader {
     private static BulkReply run(LocalReplica replica, RunRequest request, ReplicaStore.View view) {
         var response = RunResponse.newBuilder().setNode(replica.node().value());
         if (request.getMaxBytes() == 0) {
-            // The view may lack the newest runs.
+            // Read the progress from the store, because the view may not include the newest runs yet.
             return new RunReply.Read(
                     response.setLoad(replica.store().applyState().getLoad()).build());
         }

@@ -124,7 +124,7 @@ final class CatchUpPolicy {
             seconds = seconds * kept + nanos / 1e9;
         }
 
-        /** Keeps the average only until there are new measurements. */
+        /** Keeps the current average, but with so little weight that the next measurements replace it. */
         void restartFromAverage() {
             bytes = perSecond() * 0.01;
             seconds = 0.01;
@@ -146,7 +146,10 @@ final class CatchUpPolicy {
             this.lastIndex = lastIndex;
         }
 
-        /** Without a measurement, there is no floor, so there must be no limit. */
+        /**
+         * Whether the write rate has been measured. Until then writes must not be limited, because the lowest allowed
+         * limit is a fraction of that rate.
+         */
         boolean isKnown() {
             return rate.seconds >= 0.15;
         }
@@ -183,7 +186,8 @@ final class CatchUpPolicy {
                         : estimate;
                 needsLimit = false;
                 if (!demand.isSlowed) {
-                    // An operator may have reduced the writes for this transfer.
+                    // Measure the write rate afresh: an operator may have reduced the load so that this transfer
+                    // succeeds.
                     demand.rate.restartFromAverage();
                 }
                 rate = new Rate();
@@ -222,8 +226,9 @@ final class CatchUpPolicy {
         }
 
         /**
-         * The time for which the budget must last. A transfer is never assumed to be over, because its size is an estimate.
-         * Until the receiver {@link #needsLimit}, its rate is still being measured, and nothing is set aside for it.
+         * The estimated remaining time of the snapshot transfer, during which the binlog keeps growing. The snapshot's
+         * size is only an estimate, so a sixteenth of the bytes sent so far is always assumed to remain. 0 after the
+         * transfer, and before {@link #needsLimit} is set, while the receiver's rate is still being measured.
          */
         double secondsLeft() {
             long sent = receiver.snapshot().sentBytes();
@@ -342,7 +347,7 @@ final class CatchUpPolicy {
                         : fitting + spareBytes * each.weight() / weightedSeconds;
             }
             long limit = (long) Math.max(MIN_BYTES_PER_SECOND, fitting);
-            // If clients speed up under a limit, their measured rate only approaches the limit.
+            // Allow 5 %, because the average rate of throttled clients approaches the limit, but never reaches it.
             boolean slows = limit < 1.05 * each.demand.rate.perSecond();
             decisions.add(each.decide(slows ? State.SLOWING_WRITES : State.ON_TRACK, limit));
         }

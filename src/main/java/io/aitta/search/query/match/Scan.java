@@ -47,7 +47,7 @@ final class Scan {
     }
 
     /** Returns the number of visited documents. */
-    @SuppressWarnings("deprecation") // The replacement is for searches with several threads.
+    @SuppressWarnings("deprecation") // CollectorManager, the replacement, is for parallel searches.
     long forEach(Query query, Segments segments) throws IOException {
         var collector = new Collector(segments);
         searcher.search(query, collector);

@@ -105,7 +105,7 @@ public final class Grouper implements Stage {
             join(row, values, 0);
         }
 
-        /** Replaces each list from {@code first} on by each of its items in turn. */
+        /** Replaces each list from {@code first} on by each of its items, one at a time. */
         private void join(Row row, Value[] values, int first) {
             for (int i = first; i < values.length; i++) {
                 if (values[i] instanceof Value.Items list) {

@@ -124,7 +124,10 @@ public final class StallDetector {
         return isStalled() || stuck.contains(partition);
     }
 
-    /** A hung disk comes first: it explains a stuck replica, whose request is then not to blame. */
+    /**
+     * A hung disk takes precedence over a stuck replica. The disk is then the likely cause, so the replica's request
+     * must not be quarantined.
+     */
     public Optional<Fault> fault() {
         return stall.map(present -> new Fault(Fault.Kind.DISK_HUNG, present.reason()))
                 .or(stuck::fault);

@@ -166,7 +166,7 @@ public final class FakeChanges implements ChangeAccess {
         if (found.isEmpty()) {
             waiting.put(handle, request);
         } else {
-            request.then().accept(new Response.Changed(new Changes(found, to)));
+            request.then().accept(new Response.Changed(new Changes(found, to), false));
         }
     }
 }

@@ -215,7 +215,7 @@ public final class FakePartitions implements PartitionAccess {
     private CompletionStage<ChangesReply> poll(PartitionId partition, Query.Changes query) {
         var response = new CompletableFuture<ChangeAccess.Response>();
         var asked = logs.changes(partition, query.after(), query.span(), query.maxBytes(), response::complete);
-        var nothing = new ChangeAccess.Response.Changed(new ChangeLog.Changes(List.of(), query.after()));
+        var nothing = new ChangeAccess.Response.Changed(new ChangeLog.Changes(List.of(), query.after()), false);
         return response.completeOnTimeout(nothing, 50, TimeUnit.MILLISECONDS).thenApply(found -> {
             asked.withdraw();
             if (found instanceof ChangeAccess.Response.Changed changed) {

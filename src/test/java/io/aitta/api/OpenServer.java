@@ -42,7 +42,7 @@ public final class OpenServer implements AutoCloseable {
     public static final LimitSettings LIMITS = new LimitSettings(1024, 524_288, 100, 1 << 20, 8, 32 << 20, 2, 2, 6);
 
     /** Starting an actor system takes longer than most tests, so all servers share one. */
-    private static final Supplier<ActorSystem<?>> SHARED_SYSTEM = Suppliers.memoize(OpenServer::newSystem);
+    static final Supplier<ActorSystem<?>> SHARED_SYSTEM = Suppliers.memoize(OpenServer::newSystem);
 
     public final FakePartitions partitions = new FakePartitions();
     public final FakeTopology topology = new FakeTopology();

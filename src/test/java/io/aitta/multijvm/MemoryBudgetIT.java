@@ -21,6 +21,7 @@ import com.google.protobuf.Message;
 import io.aitta.Await;
 import io.aitta.api.grpc.RawHttp2;
 import io.aitta.api.redis.RespClient;
+import io.aitta.client.WatchTarget;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.PipelineCall;
@@ -96,8 +97,12 @@ class MemoryBudgetIT {
             }
         }
         assertThat(cluster.nodes()).allSatisfy(each -> {
-            assertThat(each.isAlive()).isTrue();
-            assertThat(each.log()).doesNotContain("OutOfMemoryError");
+            assertThat(each.isAlive()).as(each::logTail).isTrue();
+            assertThat(each.log()
+                            .lines()
+                            .dropWhile(line -> !line.contains("OutOfMemoryError"))
+                            .limit(30))
+                    .isEmpty();
         });
         Await.until("the memory is released", TIMEOUT, () -> metric("aitta_client_memory_bytes") < 2 << 20);
     }
@@ -258,6 +263,23 @@ class MemoryBudgetIT {
             writer.set(watch.getKey(), Load.bytes(VALUE)).await();
             return evictions() > 0;
         });
+    }
+
+    /** A watch that is behind gets a copy of the changes for itself, from a read of its own. */
+    @Test
+    void theNodeSurvivesResumedWatchesWithZeroFlowControlWindows() throws IOException {
+        var writer = cluster.client(TIMEOUT).table(table);
+        var watch = WatchRequest.newBuilder().setTable(table);
+        try (var feed = writer.watch(WatchTarget.table())) {
+            feed.standing().toCompletableFuture().join();
+            watch.setToken(feed.token());
+        }
+        // The log cache is too small for these writes, so the first of them must be read from the binlog.
+        for (int i = 0; i < 4; i++) {
+            writer.set(get(0).getKey(), Load.bytes(VALUE.repeat(4))).await();
+        }
+        attackGrpc(calls("Watch", id -> watch.build()));
+        awaitPressure();
     }
 
     private void writeLargeValues() {

@@ -223,7 +223,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             if (call.admitted) {
                 admission.leave();
             }
-            if (ended) {
+            if (ended || account.isClosed()) {
                 return;
             }
             memory.add(call.result().getSerializedSize() - call.bytes);

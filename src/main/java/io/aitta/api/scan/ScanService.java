@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.PageSource;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
@@ -23,7 +24,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Function;
-import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -59,20 +59,11 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
      * long the whole stream may take.
      */
     public Source<ScanResponse, NotUsed> scan(ScanRequest request, Call call) {
-        return Source.unfoldResourceAsync(
-                () -> {
-                    try {
-                        return CompletableFuture.completedFuture(
-                                new Scan(request, call.remainingNanos(), call.memory()));
-                    } catch (RuntimeException rejected) {
-                        return CompletableFuture.failedFuture(rejected);
-                    }
-                },
+        return PageSource.of(
+                () -> new Scan(request, call.remainingNanos(), call.memory()),
                 Scan::next,
-                scan -> {
-                    scan.rows.releaseSnapshots();
-                    return CompletableFuture.completedFuture(Done.getInstance());
-                });
+                scan -> scan.rows.releaseSnapshots(),
+                call.memory());
     }
 
     /** Serves one page of a scan. The client passes the response's cursor to get the next page. */

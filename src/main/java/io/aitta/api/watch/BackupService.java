@@ -3,6 +3,7 @@ package io.aitta.api.watch;
 import com.google.common.base.Ascii;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.PageSource;
 import io.aitta.api.Routing;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.kv.redis.RedisException;
@@ -18,7 +19,6 @@ import io.aitta.proto.v1.StoreScriptRequest;
 import io.aitta.proto.v1.StoreScriptResponse;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
 
@@ -48,14 +48,11 @@ public record BackupService(PartitionAccess partitions, ScriptRegistry scripts, 
         var id = table.id(request.getPartition());
         checkCursor(request);
         checkKey(request);
-        return Source.unfoldResourceAsync(
-                () -> CompletableFuture.completedFuture(
-                        new PartitionReader(partitions, id, request, call.clientVersion(), call.remainingNanos())),
+        return PageSource.of(
+                () -> new PartitionReader(partitions, id, request, call.clientVersion(), call.remainingNanos()),
                 PartitionReader::next,
-                reading -> {
-                    reading.close();
-                    return CompletableFuture.completedFuture(Done.getInstance());
-                });
+                PartitionReader::close,
+                call.memory());
     }
 
     private static void checkCursor(ReadPartitionRequest request) {

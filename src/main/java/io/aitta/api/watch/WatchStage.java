@@ -96,7 +96,14 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         }
     }
 
-    private record Arrival(PartitionWatch watch, int request, Response reply) {}
+    private record Arrival(PartitionWatch watch, int request, Response reply) {
+        /** The memory that this arrival alone keeps while it waits in the mailbox of the stream's actor. */
+        long bytes() {
+            return reply instanceof Response.Changed changed && !changed.isShared()
+                    ? changed.changes().bytes()
+                    : 0;
+        }
+    }
 
     private final class Logic extends TimerGraphStageLogic {
         private final WatchLocator locator = new WatchLocator(changes, routing, watched.table());
@@ -104,6 +111,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         private final List<PartitionWatch> watches = new ArrayList<>();
 
         private final AsyncCallback<Arrival> arrivals = createAsyncCallback(this::arrived);
+        private final AsyncCallback<Throwable> failures = createAsyncCallback(this::failStage);
         /** Partitions with changes to send, in the order in which these arrived. */
         private final ArrayDeque<PartitionWatch> ready = new ArrayDeque<>();
 
@@ -170,8 +178,22 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                             watch.position.index(),
                             watched.span(),
                             maxBytes,
-                            reply -> arrivals.invoke(new Arrival(watch, request, reply)));
+                            reply -> enqueue(new Arrival(watch, request, reply)));
                 }
+            }
+        }
+
+        /**
+         * Passes a response to this stage, from any thread. All streams of a connection share one actor, so the responses
+         * for a thousand watches can wait in that actor's mailbox. They are charged meanwhile, and dropped once the budget
+         * has evicted the connection.
+         */
+        private void enqueue(Arrival arrival) {
+            try {
+                memory.require(arrival.bytes());
+                arrivals.invoke(arrival);
+            } catch (ApiException closed) {
+                failures.invoke(closed);
             }
         }
 
@@ -184,6 +206,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         }
 
         private void arrived(Arrival arrival) {
+            memory.add(-arrival.bytes());
             var watch = arrival.watch();
             if (watch.request != arrival.request()) {
                 return;

@@ -19,8 +19,11 @@ public interface ChangeAccess {
         /**
          * The requested changes. If there are no entries, nothing has changed in the span, and the response only gives
          * the caller a newer {@code afterIndex} for its next request.
+         *
+         * @param isShared whether all watchers of this node get the same objects. Otherwise the changes were read for
+         *     this request alone, and the caller must account for their memory at once
          */
-        record Changed(ChangeLog.Changes changes) implements Response {}
+        record Changed(ChangeLog.Changes changes, boolean isShared) implements Response {}
 
         /**
          * The range of log indexes whose changes are retained. It is the response to {@link #where}, and also to

@@ -260,7 +260,7 @@ final class ChangeTail {
         if (changes.entries().isEmpty() && request.after - request.askedAfter < ChangeWaiters.PROGRESS_ENTRIES) {
             serve(request);
         } else {
-            request.respond(new Response.Changed(changes));
+            request.respond(new Response.Changed(changes, false));
         }
     }
 

@@ -103,7 +103,7 @@ final class ChangeWaiters {
                     .filter(Changed::isRelevant)
                     .toList();
             if (!news.isEmpty()) {
-                request.respond(new ChangeAccess.Response.Changed(limited(news, tail, request.maxBytes)));
+                request.respond(new ChangeAccess.Response.Changed(limited(news, tail, request.maxBytes), true));
                 return;
             }
             request.after = tail;
@@ -225,7 +225,7 @@ final class ChangeWaiters {
             if (!wanted.isEmpty()) {
                 remove(request);
                 request.respond(
-                        new ChangeAccess.Response.Changed(limited(wanted, news.lookedAtTo(), request.maxBytes)));
+                        new ChangeAccess.Response.Changed(limited(wanted, news.lookedAtTo(), request.maxBytes), true));
             }
         }
     }
@@ -235,7 +235,7 @@ final class ChangeWaiters {
         bytesSinceProgress = 0;
         for (var request : all().filter(waiting -> waiting.after < tail).toList()) {
             remove(request);
-            request.respond(new ChangeAccess.Response.Changed(new Changes(List.of(), tail)));
+            request.respond(new ChangeAccess.Response.Changed(new Changes(List.of(), tail), true));
         }
     }
 

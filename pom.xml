@@ -214,7 +214,7 @@
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-persistence-jdbc_${scala.binary.version}</artifactId><version>${pekko.jdbc.version}</version></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-management_${scala.binary.version}</artifactId><version>${pekko.management.version}</version></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-management-cluster-http_${scala.binary.version}</artifactId><version>${pekko.management.version}</version></dependency>
-    <!-- The Redis port runs on Netty itself. The client keeps gRPC's shaded copy, which cannot conflict with an application's Netty. -->
+    <!-- The Redis and replication ports run on Netty itself. The client keeps gRPC's shaded copy, which cannot conflict with an application's Netty. -->
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-netty-shaded</artifactId></dependency>
     <dependency><groupId>io.grpc</groupId><artifactId>grpc-protobuf</artifactId></dependency>

@@ -1,7 +1,5 @@
 package io.aitta.security;
 
-import java.io.IOException;
-import java.net.Socket;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSession;
 import org.apache.pekko.remote.artery.tcp.SSLEngineProvider;
@@ -20,19 +18,6 @@ public final class NodeTls implements SSLEngineProvider {
             throw new IllegalArgumentException("TLS between nodes needs authorities");
         }
         this.tls = tls;
-    }
-
-    /** Encrypts a connection that another node has opened. The first read checks the certificate of that node. */
-    public Socket accepted(Socket connection) throws IOException {
-        return tls.serverSocket(connection);
-    }
-
-    /**
-     * Encrypts a connection to another node. The first write checks the certificate of that node, which must be for
-     * {@code host}.
-     */
-    public Socket opened(Socket connection, String host) throws IOException {
-        return tls.clientSocket(connection, host);
     }
 
     @Override

@@ -5,7 +5,6 @@ import io.aitta.config.ConfigException;
 import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.proto.v1.CertificateExpiry;
 import java.io.IOException;
-import java.net.Socket;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -23,7 +22,6 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
-import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
@@ -238,21 +236,6 @@ public final class Tls {
         engine.setUseClientMode(true);
         engine.setSSLParameters(clientParameters(engine.getSSLParameters()));
         return engine;
-    }
-
-    /** Like {@link #serverEngine()}, for a blocking connection. */
-    Socket serverSocket(Socket connection) throws IOException {
-        var socket = (SSLSocket) loaded.context().getSocketFactory().createSocket(connection, null, true);
-        socket.setSSLParameters(serverParameters(socket.getSSLParameters()));
-        return socket;
-    }
-
-    /** Like {@link #clientEngine}, for a blocking connection. */
-    Socket clientSocket(Socket connection, String host) throws IOException {
-        var socket = (SSLSocket)
-                loaded.context().getSocketFactory().createSocket(connection, host, connection.getPort(), true);
-        socket.setSSLParameters(clientParameters(socket.getSSLParameters()));
-        return socket;
     }
 
     private SSLParameters serverParameters(SSLParameters parameters) {

@@ -12,7 +12,7 @@ import io.aitta.api.redis.resp.ProtocolException;
 import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.api.redis.resp.RequestReader;
 import io.aitta.api.redis.socket.ClientSocket;
-import io.aitta.api.redis.socket.RoundEventLoop;
+import io.aitta.common.netty.RoundEventLoop;
 import io.netty.channel.Channel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

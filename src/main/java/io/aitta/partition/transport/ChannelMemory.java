@@ -1,11 +1,12 @@
 package io.aitta.partition.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
+import java.util.ArrayDeque;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -14,13 +15,20 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class ChannelMemory {
     /** An incoming message is charged twice its size: for the bytes that were read, and for their decoded copy. */
-    private static final int COPIES = 2;
+    private static final long COPIES = 2;
 
     private final long maxOfferedBytes;
     private final long heapBytes;
     private final AtomicLong offeredBytes = new AtomicLong();
-    private final int maxIncomingBytes;
-    private final Semaphore incomingBytes;
+    private final long maxIncomingBytes;
+
+    @GuardedBy("this")
+    private long incomingBytes;
+
+    /** The sockets that wait for memory. They get it in this order, so that a large message is not starved. */
+    @GuardedBy("this")
+    private final ArrayDeque<Runnable> waiters = new ArrayDeque<>();
+
     private final Executor consumers;
     private volatile CompletableFuture<?> hold = CompletableFuture.completedFuture(null);
 
@@ -35,8 +43,7 @@ final class ChannelMemory {
         this.maxOfferedBytes = maxOfferedBytes;
         this.heapBytes = heapBytes;
         this.consumers = consumers;
-        this.maxIncomingBytes = (int) Math.min(maxIncomingBytes, 1 << 30);
-        incomingBytes = new Semaphore(this.maxIncomingBytes, true);
+        this.maxIncomingBytes = maxIncomingBytes;
         sent = new SendQueues(HeapShare.CLIENTS.bytesOf(heapBytes));
     }
 
@@ -55,13 +62,35 @@ final class ChannelMemory {
     }
 
     /** The memory of the messages that are being received, in bytes. */
-    long incomingBytes() {
-        return (long) maxIncomingBytes - incomingBytes.availablePermits();
+    synchronized long incomingBytes() {
+        return incomingBytes;
     }
 
-    /** Charges a message before it is read. Returns false if the memory has not become free in time. */
-    boolean tryAcquire(int messageBytes, long timeoutMillis) throws InterruptedException {
-        return incomingBytes.tryAcquire(charge(messageBytes), timeoutMillis, TimeUnit.MILLISECONDS);
+    /**
+     * Charges a message before it is read.
+     *
+     * @param waiter if the result is false, it is told when to try again, until {@link #stopWaiting}; must not block
+     */
+    synchronized boolean tryAcquire(long charge, Runnable waiter) {
+        if (!waiters.contains(waiter)) {
+            waiters.add(waiter);
+        }
+        if (waiters.peek() != waiter || incomingBytes + charge > maxIncomingBytes) {
+            return false;
+        }
+        incomingBytes += charge;
+        stopWaiting(waiter);
+        return true;
+    }
+
+    synchronized void stopWaiting(Runnable waiter) {
+        waiters.remove(waiter);
+        freeAndWake(0);
+    }
+
+    private synchronized void freeAndWake(long charge) {
+        incomingBytes -= charge;
+        Optional.ofNullable(waiters.peek()).ifPresent(Runnable::run);
     }
 
     /**
@@ -69,8 +98,8 @@ final class ChannelMemory {
      * receiver, so it queues behind the receiver's work. While the receiver is busy, reading therefore stops, and TCP
      * slows down the sender instead of a mailbox growing.
      */
-    void release(int messageBytes) {
-        hold.whenComplete((done, failed) -> consumers.execute(() -> incomingBytes.release(charge(messageBytes))));
+    void release(long charge) {
+        hold.whenComplete((done, failed) -> consumers.execute(() -> freeAndWake(charge)));
     }
 
     /** Delays the release of the messages that are being delivered, and of later ones, until a future completes. */
@@ -78,7 +107,7 @@ final class ChannelMemory {
         hold = done;
     }
 
-    private int charge(int messageBytes) {
+    long chargeFor(int messageBytes) {
         return Math.min(COPIES * messageBytes, maxIncomingBytes);
     }
 }

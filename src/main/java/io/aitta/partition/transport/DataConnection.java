@@ -1,37 +1,35 @@
 package io.aitta.partition.transport;
 
+import static io.aitta.partition.transport.OutboundConnection.RETRY_NANOS;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
+import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.round.Round;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting.Channel;
-import java.io.BufferedInputStream;
-import java.io.BufferedOutputStream;
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.ProtocolException;
-import java.net.Socket;
 import java.util.ArrayDeque;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One kind of data connection to one node, with a thread that writes and one that reads. A message of any size is
- * streamed in chunks of the socket's buffer, after its length.
+ * One kind of data connection to one node.
  *
  * <p>Both nodes send on the same socket, so both notice when it is closed or falls silent. The queued messages are then
  * dropped, the listener is told, and the connection is opened again. Nothing from the old socket is delivered after
  * something from the new one.
  *
- * <p>Thread-safe; only {@link #serve} blocks.
+ * <p>Thread-safe; no method blocks.
  */
 final class DataConnection {
     private static final Logger log = LoggerFactory.getLogger(DataConnection.class);
@@ -45,7 +43,8 @@ final class DataConnection {
      */
     static final int SILENCE_MILLIS = 4_000;
 
-    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    /** Releasing memory wakes another thread, so delivered messages are released this many bytes at a time. */
+    private static final int RELEASE_BYTES = 16 << 10;
 
     /** How long a message waits for a connection to be opened. */
     private static final long MAX_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -59,33 +58,13 @@ final class DataConnection {
         }
     }
 
-    /**
-     * An open socket with its streams.
-     *
-     * @param plain the TCP socket beneath TLS. The connection is closed through it, because closing the TLS socket
-     *     would block while the writer thread is in a write
-     */
-    private record Wire(Socket plain, DataInputStream in, DataOutputStream out) {
-        static Wire of(Socket plain, Socket secured) throws IOException {
-            plain.setSoTimeout(SILENCE_MILLIS);
-            return new Wire(
-                    plain,
-                    new DataInputStream(
-                            new BufferedInputStream(secured.getInputStream(), PeerConnections.BUFFER_BYTES)),
-                    new DataOutputStream(
-                            new BufferedOutputStream(secured.getOutputStream(), PeerConnections.BUFFER_BYTES)));
-        }
-    }
-
+    final RoundEventLoop loop;
     private final NodeId node;
     private final Channel channel;
     private final Supplier<Optional<OutboundConnection>> address;
     private final ChannelMemory memory;
     private final DataTransport.Listener listener;
-    private final Thread writer;
-    private final Runnable wake = this::wake;
-    /** Held while a message is delivered, so that the readers of an old and a new socket never deliver at once. */
-    private final Object delivery = new Object();
+    private final Runnable flush = this::flush;
 
     @GuardedBy("this")
     private final ArrayDeque<Queued> queue = new ArrayDeque<>();
@@ -100,13 +79,19 @@ final class DataConnection {
 
     private volatile boolean isClosed;
 
+    // Confined to the event loop.
+    private Future<?> timer = CompletableFuture.completedFuture(null);
+    private long dialAtNanos = System.nanoTime();
+    private boolean isDialing;
+
     /**
      * @param address supplies the replication connection to the node, whose address is dialed. Empty if the other node
-     *     is the one that dials, or cannot be reached now
+     *     is the one that dials
      */
     DataConnection(
             NodeId node,
             Channel channel,
+            RoundEventLoop loop,
             Supplier<Optional<OutboundConnection>> address,
             ChannelMemory memory,
             DataTransport.Listener listener) {
@@ -116,9 +101,8 @@ final class DataConnection {
         this.memory = memory;
         this.sent = memory.sent.newAccount();
         this.listener = listener;
-        writer = new Thread(this::run, "aitta-data-out-" + node);
-        writer.setDaemon(true);
-        writer.start();
+        this.loop = loop;
+        retryNow();
     }
 
     /** See {@link DataTransport#offer}. */
@@ -169,73 +153,79 @@ final class DataConnection {
         }
     }
 
-    /** Wakes the writer at the end of the current {@link Round}, so that the round's messages are written together. */
+    /** Wakes the loop at the end of the current {@link Round}, so that the round's messages are written together. */
     private void flushSoon() {
         if (isClosed) {
             reset();
         } else {
-            Round.atEnd(wake);
+            Round.atEnd(flush);
         }
     }
 
-    void wake() {
-        LockSupport.unpark(writer);
+    private void flush() {
+        var current = wire;
+        if (current != null) {
+            current.socket.flushSoon();
+        }
     }
 
     // ---- opening and losing the connection ----------------------------------------------------------------------
 
-    /** Reads from a connection that the other node has opened, until it ends. */
-    void serve(Socket plain, Socket secured) throws IOException {
-        var opened = Wire.of(plain, secured);
-        // After this process was paused, the accept backlog has connections that the other node has since abandoned.
-        // They must not replace the current connection, so wait for a first frame.
-        PeerFrames.read(opened.in(), Type.PADDING);
-        attach(opened);
-        read(opened);
+    /** Takes a connection that the other node has opened. Call it on the socket's event loop. */
+    void accept(PeerSocket socket) {
+        socket.moveTo(loop, () -> {
+            socket.passTo(new Wire(socket), SILENCE_MILLIS);
+            socket.send(PeerFrames.MAGIC);
+        });
+    }
+
+    void retryNow() {
+        if (wire == null) {
+            loop.execute(this::tick);
+        }
+    }
+
+    /** Keeps the connection alive, or tries to open one. */
+    private void tick() {
+        timer.cancel(false);
+        if (isClosed) {
+            reset();
+            return;
+        }
+        var current = wire;
+        timer = loop.schedule(this::tick, current != null ? KEEP_ALIVE_NANOS : RETRY_NANOS / 2, TimeUnit.NANOSECONDS);
+        if (current != null) {
+            current.keepAlive();
+        } else if (!isDialing && hasWaitedTooLong()) {
+            drop(null);
+        } else if (!isDialing && System.nanoTime() - dialAtNanos >= 0) {
+            address.get().ifPresent(this::dial);
+        }
+    }
+
+    private synchronized boolean hasWaitedTooLong() {
+        return !queue.isEmpty() && System.nanoTime() - queue.peek().sinceNanos() > MAX_WAIT_NANOS;
     }
 
     private void dial(OutboundConnection replication) {
-        var plain = new Socket();
-        Wire opened = null;
-        try {
-            opened = Wire.of(plain, replication.open(plain, channel));
-            attach(opened);
-            var reading = opened;
-            PeerConnections.start("aitta-data-in-" + node, () -> read(reading));
-        } catch (IOException | RuntimeException | Error e) {
-            if (e instanceof IOException) {
-                log.debug("The {} connection to node {} cannot be opened: {}", channel, node, e.toString());
-            } else {
-                log.warn("The {} connection to node {} cannot be opened", channel, node, e);
-            }
-            PeerConnections.close(plain);
-            lose(opened);
+        isDialing = true;
+        if (replication.dialData(channel, loop, this::dialed, this::dialFailed)) {
+            dialAtNanos = System.nanoTime() + RETRY_NANOS;
+        } else {
+            isDialing = false;
         }
     }
 
-    private void attach(Wire opened) {
-        while (!tryAttach(opened)) {
-            lose(wire);
-        }
-        if (isClosed) {
-            lose(opened);
-        }
-        wake();
+    private void dialed(PeerSocket socket) {
+        isDialing = false;
+        var opened = new Wire(socket);
+        socket.passTo(opened, SILENCE_MILLIS);
+        opened.attach();
     }
 
-    private synchronized boolean tryAttach(Wire opened) {
-        if (wire != null) {
-            return false;
-        }
-        wire = opened;
-        return true;
-    }
-
-    /** Closes the given connection, unless it is null or is no longer the current one. */
-    private void lose(@Nullable Wire lost) {
-        if (lost != null) {
-            drop(lost);
-        }
+    private void dialFailed(Throwable why) {
+        isDialing = false;
+        log.debug("The {} connection to node {} cannot be opened: {}", channel, node, why.toString());
     }
 
     /** Ends the current connection, and drops the messages that wait. */
@@ -263,9 +253,9 @@ final class DataConnection {
             queue.clear();
         }
         if (expected != null) {
-            PeerConnections.close(expected.plain());
+            loop.execute(expected.socket::close);
         }
-        wake();
+        retryNow();
         listener.connectionLost(node);
         return true;
     }
@@ -273,143 +263,122 @@ final class DataConnection {
     void close() {
         isClosed = true;
         reset();
-        wake();
-    }
-
-    // ---- writing ------------------------------------------------------------------------------------------------
-
-    private void run() {
-        long dialAtNanos = System.nanoTime();
-        while (!isClosed) {
-            var current = wire;
-            if (current != null) {
-                write(current);
-                continue;
-            }
-            var replication =
-                    System.nanoTime() - dialAtNanos >= 0 ? address.get() : Optional.<OutboundConnection>empty();
-            if (replication.isPresent()) {
-                dialAtNanos = System.nanoTime() + RETRY_NANOS;
-                dial(replication.get());
-            } else {
-                LockSupport.parkNanos(RETRY_NANOS / 2);
-            }
-            if (wire == null && hasWaitedTooLong()) {
-                drop(null);
-            }
-        }
-    }
-
-    private synchronized boolean hasWaitedTooLong() {
-        return !queue.isEmpty() && System.nanoTime() - queue.peek().sinceNanos() > MAX_WAIT_NANOS;
-    }
-
-    private void write(Wire to) {
-        try {
-            var out = to.out();
-            var encoder = CodedOutputStream.newInstance(out, PeerConnections.BUFFER_BYTES);
-            PeerFrames.pad(out, PeerFrames.HEARTBEAT_PADDING);
-            long keepAliveAtNanos = System.nanoTime() + KEEP_ALIVE_NANOS;
-            while (wire == to) {
-                var next = peek(to);
-                if (next != null) {
-                    PeerFrames.begin(out, Type.DATA, next.message().getSerializedSize());
-                    next.message().writeTo(encoder);
-                    encoder.flush();
-                    written(to);
-                } else if (System.nanoTime() - keepAliveAtNanos >= 0) {
-                    PeerFrames.pad(out, PeerFrames.HEARTBEAT_PADDING);
-                    keepAliveAtNanos = System.nanoTime() + KEEP_ALIVE_NANOS;
-                } else {
-                    out.flush();
-                    // With TLS, flushing may have consumed the permit of a wake-up.
-                    if (peek(to) == null) {
-                        LockSupport.parkNanos(keepAliveAtNanos - System.nanoTime());
-                    }
-                }
-            }
-        } catch (IOException | RuntimeException | Error e) {
-            // Catch everything, because this thread is never restarted.
-            failed(to, e);
-        }
     }
 
     /**
-     * The next message to write; null if there is none, or if {@code to} is no longer the current connection. A message
-     * stays in the queue, and counts against the memory limits, until it has been written.
+     * The next message to write; null if there is none, or if {@code to} is not the current connection. A message stays
+     * in the queue, and counts against the memory limits, until the socket asks for the next one.
      */
-    private synchronized @Nullable Queued peek(Wire to) {
-        return wire == to ? queue.peek() : null;
-    }
-
-    private synchronized void written(Wire to) {
-        if (wire == to) {
+    private synchronized @Nullable Queued advance(Wire to) {
+        if (wire != to) {
+            return null;
+        }
+        if (to.isWriting) {
             var done = queue.remove();
             count(done, -done.bytes());
         }
+        to.isWriting = !queue.isEmpty();
+        return queue.peek();
     }
 
-    // ---- reading ------------------------------------------------------------------------------------------------
+    /** One socket of this connection. Confined to the event loop. */
+    private final class Wire implements PeerSocket.Owner {
+        private final PeerSocket socket;
+        private final Runnable resume;
+        private boolean wasAttached;
+        private boolean isKeepAliveDue;
+        /** Whether the socket has taken the first message of the queue. */
+        private boolean isWriting;
+        /** The memory that is charged for the message that is being read. */
+        private long readingBytes;
+        /** The memory that is still charged for delivered messages. */
+        private long deliveredBytes;
 
-    private void read(Wire from) {
-        try {
-            while (wire == from) {
-                var type = PeerFrames.readType(from.in());
-                if (type == Type.DATA) {
-                    receive(from, PeerFrames.readLength(from.in(), type, memory.maxMessageBytes()));
-                } else if (type == Type.PADDING) {
-                    PeerFrames.readBody(from.in(), type);
-                } else {
-                    throw new ProtocolException("it has sent a frame of type " + type);
-                }
+        Wire(PeerSocket socket) {
+            this.socket = socket;
+            resume = () -> loop.execute(socket::decode);
+        }
+
+        /** Makes this socket the current one. */
+        void attach() {
+            Optional.ofNullable(wire).ifPresent(DataConnection.this::drop);
+            synchronized (DataConnection.this) {
+                wire = this;
             }
-        } catch (IOException | InterruptedException | RuntimeException | Error e) {
-            failed(from, e);
+            wasAttached = true;
+            tick();
         }
-    }
 
-    private void receive(Wire from, int length) throws IOException, InterruptedException {
-        while (!memory.tryAcquire(length, SILENCE_MILLIS)) {
-            if (wire != from) {
-                return;
+        void keepAlive() {
+            isKeepAliveDue = true;
+            socket.flushSoon();
+            release();
+        }
+
+        @Override
+        public ByteString nextFrame() throws IOException {
+            if (isKeepAliveDue) {
+                isKeepAliveDue = false;
+                return PeerFrames.padding(PeerFrames.HEARTBEAT_PADDING);
+            }
+            var next = advance(this);
+            return next == null ? ByteString.EMPTY : PeerFrames.data(next.message());
+        }
+
+        @Override
+        public boolean admit(Type type, int length) throws ProtocolException {
+            if (type != Type.DATA || !wasAttached) {
+                PeerFrames.checkType(type, Type.PADDING);
+                PeerFrames.checkLength(type, length, type.maxBytes);
+                return true;
+            }
+            PeerFrames.checkLength(type, length, memory.maxMessageBytes());
+            long charge = memory.chargeFor(length);
+            if (!memory.tryAcquire(charge, resume)) {
+                release();
+                return false;
+            }
+            readingBytes = charge;
+            return true;
+        }
+
+        @Override
+        public void receive(Type type) throws IOException {
+            if (!wasAttached) {
+                // After this process was paused, the accept backlog has connections that the other node has since
+                // abandoned. They close before their first frame, and must not replace the current connection.
+                attach();
+            } else if (type == Type.DATA && wire == this) {
+                listener.receive(node, DataMessage.parseFrom(socket.takeBody()));
+            }
+            deliveredBytes += readingBytes;
+            readingBytes = 0;
+            if (deliveredBytes >= RELEASE_BYTES) {
+                release();
             }
         }
-        DataMessage message;
-        try {
-            message = decode(from.in(), length);
-        } catch (IOException | RuntimeException | Error e) {
-            memory.release(length);
-            throw e;
-        }
-        Round.run(() -> {
-            try {
-                deliver(from, message);
-            } finally {
-                memory.release(length);
-            }
-        });
-    }
 
-    private static DataMessage decode(DataInputStream in, int length) throws IOException {
-        byte[] body = new byte[length];
-        in.readFully(body);
-        return DataMessage.parseFrom(body);
-    }
-
-    private void deliver(Wire from, DataMessage message) {
-        synchronized (delivery) {
-            if (wire == from) {
-                listener.receive(node, message);
+        /** Releases the delivered messages, after the tasks that their listeners have given to this loop. */
+        private void release() {
+            long bytes = deliveredBytes;
+            deliveredBytes = 0;
+            if (bytes > 0) {
+                loop.executeInRound(() -> memory.release(bytes));
             }
         }
-    }
 
-    private void failed(Wire lost, Throwable why) {
-        if (why instanceof IOException && !(why instanceof ProtocolException) || wire != lost) {
-            log.debug("The {} connection to node {} has ended: {}", channel, node, why.toString());
-        } else {
-            log.warn("The {} connection to node {} is closed, and its requests fail", channel, node, why);
+        @Override
+        public void closed(Throwable why) {
+            memory.stopWaiting(resume);
+            deliveredBytes += readingBytes;
+            readingBytes = 0;
+            release();
+            if (why instanceof IOException && !(why instanceof ProtocolException) || wire != this) {
+                log.debug("The {} connection to node {} has ended: {}", channel, node, why.toString());
+            } else {
+                log.warn("The {} connection to node {} is closed, and its requests fail", channel, node, why);
+            }
+            drop(this);
         }
-        lose(lost);
     }
 }

@@ -1,13 +1,11 @@
 package io.aitta.partition.transport;
 
-import com.google.common.primitives.Ints;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
+import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.proto.record.v1.PeerGreeting.Channel;
-import java.io.IOException;
-import java.net.Socket;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -15,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 
 /**
@@ -33,6 +32,8 @@ final class DataConnections implements DataTransport {
 
     private final NodeId self;
     private final long process;
+    private final PeerSockets sockets;
+    private final AtomicInteger nodesAdded = new AtomicInteger();
     private final Function<NodeId, Optional<OutboundConnection>> replication;
     private final ChannelMemory requestMemory;
     private final ChannelMemory bulkMemory;
@@ -59,11 +60,13 @@ final class DataConnections implements DataTransport {
     DataConnections(
             NodeId self,
             long process,
+            PeerSockets sockets,
             Function<NodeId, Optional<OutboundConnection>> replication,
             Executor consumers,
             long heapBytes) {
         this.self = self;
         this.process = process;
+        this.sockets = sockets;
         this.replication = replication;
         // The operations of waiting requests are already charged to their clients, so they need no share of their own.
         long clientBytes = HeapShare.CLIENTS.bytesOf(heapBytes);
@@ -123,34 +126,34 @@ final class DataConnections implements DataTransport {
 
     /** Keeps connections to a node from now on. Idempotent. */
     void add(NodeId node) {
-        pairs.computeIfAbsent(
-                node,
-                unknown -> new Pair(open(node, Channel.REQUESTS, requestMemory), open(node, Channel.BULK, bulkMemory)));
+        pairs.computeIfAbsent(node, unknown -> {
+            var loop = sockets.requestLoops.get(nodesAdded.getAndIncrement() % sockets.requestLoops.size());
+            return new Pair(
+                    open(node, Channel.REQUESTS, loop, requestMemory),
+                    open(node, Channel.BULK, sockets.bulkLoop, bulkMemory));
+        });
     }
 
     /** Creates one connection to a node. Both nodes send on the same socket, and the node with the lower id dials. */
-    private DataConnection open(NodeId node, Channel channel, ChannelMemory memory) {
+    private DataConnection open(NodeId node, Channel channel, RoundEventLoop loop, ChannelMemory memory) {
         boolean dials = self.value().compareTo(node.value()) < 0;
         return new DataConnection(
-                node,
-                channel,
-                () -> dials ? replication.apply(node).filter(OutboundConnection::isOpen) : Optional.empty(),
-                memory,
-                allListeners);
+                node, channel, loop, () -> dials ? replication.apply(node) : Optional.empty(), memory, allListeners);
     }
 
-    /** Accepts a connection if its node is known, and reads from it until it ends. */
-    void serve(PeerGreeting greeting, Socket plain, Socket secured) throws IOException {
+    /** Accepts a connection if its node is known. */
+    void accept(PeerGreeting greeting, PeerSocket socket) {
         var pair = pairs.get(new NodeId(greeting.getFromNode()));
-        if (pair != null) {
-            secured.getOutputStream().write(Ints.toByteArray(PeerFrames.MAGIC));
-            (greeting.getChannel() == Channel.BULK ? pair.bulk() : pair.requests()).serve(plain, secured);
+        if (pair == null) {
+            socket.close();
+        } else {
+            (greeting.getChannel() == Channel.BULK ? pair.bulk() : pair.requests()).accept(socket);
         }
     }
 
     /** Dials missing connections now, because a node may have become reachable. */
     void retryNow() {
-        pairs.values().forEach(pair -> pair.both().forEach(DataConnection::wake));
+        pairs.values().forEach(pair -> pair.both().forEach(DataConnection::retryNow));
     }
 
     /**

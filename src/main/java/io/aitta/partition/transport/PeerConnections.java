@@ -1,6 +1,5 @@
 package io.aitta.partition.transport;
 
-import com.google.common.primitives.Ints;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.common.HeapShare;
 import io.aitta.common.NodeId;
@@ -12,15 +11,10 @@ import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.security.NodeTls;
 import io.aitta.topology.Topology;
-import java.io.BufferedInputStream;
-import java.io.DataInputStream;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.ProtocolException;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -28,20 +22,19 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Carries the replicas' messages between nodes: each node keeps one TCP connection to every other node and sends on it
- * ({@link PeerFrames}). A message crosses two threads on its way, one that writes and one that reads. With Pekko's
+ * ({@link PeerFrames}). A message crosses two event loops, one that writes and one that reads. With Pekko's
  * remoting it would cross about ten, which cost more than all the rest of a small write. A message may be lost if its
  * connection fails. Requests, responses, snapshots and broadcasts use the same port, but other connections ({@link #data}).
  *
@@ -62,12 +55,10 @@ public final class PeerConnections implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(PeerConnections.class);
 
     /**
-     * A node is considered lost after this much silence. It is a socket timeout, so receiver pauses do not trigger it,
+     * A node is considered lost after this much silence. Receiver pauses do not count as silence,
      * and it must be long enough to tolerate a one-second sender pause.
      */
     static final int SILENCE_MILLIS = 1_800;
-
-    static final int BUFFER_BYTES = 64 << 10;
 
     /** A node is lost when its connection closes, and no new one is opened within this time. */
     private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -82,37 +73,17 @@ public final class PeerConnections implements AutoCloseable {
      */
     public record Identity(String host, String incarnation, Supplier<Topology> topology) {}
 
-    private record Inbound(long process, String incarnation, Socket socket) {}
-
-    /**
-     * Decodes the heartbeats of one connection. A heartbeat lists all nodes and nearly always equals the previous one,
-     * so the last result is cached.
-     */
-    private static final class HeartbeatDecoder {
-        private byte @Nullable [] lastBytes;
-        private @Nullable Heartbeat last;
-
-        Heartbeat decode(byte[] bytes) throws IOException {
-            if (last == null || !Arrays.equals(bytes, lastBytes)) {
-                last = PeerCodec.decodeHeartbeat(bytes);
-                lastBytes = bytes;
-            }
-            return last;
-        }
-    }
-
-    private final ServerSocket server;
-    private final @Nullable InetSocketAddress source;
-    private final Optional<NodeTls> tls;
+    private final PeerSockets sockets;
     private final Map<NodeId, OutboundConnection> outbound = new ConcurrentHashMap<>();
     private final SendQueues sendQueues = new SendQueues(HeapShare.SEND_QUEUES.bytes());
     private final Map<NodeId, Inbound> inbound = new ConcurrentHashMap<>();
-    private final Queue<Socket> unauthenticated = new ConcurrentLinkedQueue<>();
+    /** Confined to the inbound event loop. */
+    private final Queue<PeerSocket> unauthenticated = new ArrayDeque<>();
     /** For each node id, the process id of the cluster member whose address was dialed last. */
     @GuardedBy("this")
     private final Map<NodeId, Long> dialedMembers = new HashMap<>();
 
-    // These three are set once, before any thread starts.
+    // These three are set once, before any connection is opened.
     @SuppressWarnings("NullAway.Init")
     private Identity identity;
 
@@ -125,7 +96,6 @@ public final class PeerConnections implements AutoCloseable {
     private volatile @Nullable DataConnections data;
     private volatile Consumer<PeerGreeting> rejectionListener = greeting -> {};
 
-    private volatile @Nullable Thread acceptor;
     private volatile boolean isClosed;
     private volatile long warnedAtNanos = System.nanoTime() - WARN_INTERVAL_NANOS;
 
@@ -137,23 +107,12 @@ public final class PeerConnections implements AutoCloseable {
      * @param tls empty: connections are not encrypted
      */
     public PeerConnections(String bindHost, int port, String sourceHost, Optional<NodeTls> tls) throws IOException {
-        this.source = sourceHost.isEmpty() ? null : new InetSocketAddress(sourceHost, 0);
-        this.tls = tls;
-        server = new ServerSocket();
-        try {
-            server.setReuseAddress(true);
-            // accept() returns at least once a second, so that nodes that have left the topology are forgotten.
-            server.setSoTimeout(1_000);
-            server.bind(new InetSocketAddress(InetAddress.getByName(bindHost), port));
-        } catch (IOException e) {
-            server.close();
-            throw e;
-        }
+        sockets = new PeerSockets(bindHost, port, sourceHost, tls);
     }
 
     /** The port on which other nodes reach this one. */
     public int port() {
-        return server.getLocalPort();
+        return sockets.port();
     }
 
     /**
@@ -197,7 +156,12 @@ public final class PeerConnections implements AutoCloseable {
 
     DataTransport data(HealthMonitor health, Executor consumers, long heapBytes) {
         data = new DataConnections(
-                health.self(), health.process(), node -> Optional.ofNullable(outbound.get(node)), consumers, heapBytes);
+                health.self(),
+                health.process(),
+                sockets,
+                node -> Optional.ofNullable(outbound.get(node)),
+                consumers,
+                heapBytes);
         return data;
     }
 
@@ -205,7 +169,7 @@ public final class PeerConnections implements AutoCloseable {
      * Sets the listener for greetings that this node rejects. If TLS is configured, their senders have passed its
      * handshake.
      *
-     * @param listener called on several threads; must not block
+     * @param listener called on an event loop; must not block
      */
     public void onRejected(Consumer<PeerGreeting> listener) {
         rejectionListener = listener;
@@ -247,13 +211,15 @@ public final class PeerConnections implements AutoCloseable {
                 // Raft sends again what is not acknowledged.
             }
         }));
+        sockets.accept(this::accept);
         health.subscribe(() -> {
             review();
             outbound.values().forEach(OutboundConnection::sendHeartbeat);
             withData(DataConnections::retryNow);
         });
         review();
-        acceptor = start("aitta-peer-accept", this::accept);
+        // Forgets the nodes that have left the topology.
+        sockets.inboundLoop.scheduleWithFixedDelay(this::review, 1, 1, TimeUnit.SECONDS);
     }
 
     /** Sends a message to a node, if its address is known. */
@@ -282,16 +248,11 @@ public final class PeerConnections implements AutoCloseable {
             outbound.values().forEach(OutboundConnection::close);
             withData(all -> outbound.keySet().forEach(all::remove));
         }
-        close(server);
-        if (acceptor != null) {
-            try {
-                acceptor.join();
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
+        try {
+            sockets.close();
+        } catch (IOException e) {
+            log.warn("The replication port cannot be closed", e);
         }
-        unauthenticated.forEach(PeerConnections::close);
-        inbound.values().forEach(connection -> close(connection.socket()));
     }
 
     // ---- addresses ----------------------------------------------------------------------------------------------
@@ -339,86 +300,100 @@ public final class PeerConnections implements AutoCloseable {
             if (old != null) {
                 old.close();
             }
-            var greeting = PeerGreeting.newBuilder()
-                    .setFromNode(health.self().value())
-                    .setToNode(node.value())
-                    .setIncarnation(identity.incarnation())
-                    .setProcess(health.process())
-                    .setHost(identity.host())
-                    .setPort(port())
-                    .setRelease(Release.CURRENT.name())
-                    .setMinClusterVersion(Release.CURRENT.minVersion())
-                    .setMaxClusterVersion(Release.CURRENT.maxVersion())
-                    .build();
-            var dialer = new OutboundConnection.Dialer(source, tls, health, this::clusterVersion);
-            outbound.put(node, new OutboundConnection(node, host, port, greeting, dialer, sendQueues));
+            var dialer = new OutboundConnection.Dialer(sockets, health, sendQueues, this::greeting);
+            outbound.put(node, new OutboundConnection(node, host, port, dialer));
             withData(all -> all.add(node));
         }
     }
 
-    // ---- receiving ----------------------------------------------------------------------------------------------
-
-    private void accept() {
-        while (!isClosed) {
-            try {
-                admit(server.accept());
-            } catch (SocketTimeoutException idle) {
-                review();
-            } catch (IOException | Error e) {
-                // For example, the OS thread limit was reached.
-                if (!isClosed) {
-                    warn("A connection of another node cannot be accepted: " + e.getMessage());
-                    LockSupport.parkNanos(RECONNECT_NANOS);
-                }
-            }
-        }
+    private PeerGreeting greeting(NodeId node, PeerGreeting.Channel channel) {
+        return PeerGreeting.newBuilder()
+                .setFromNode(health.self().value())
+                .setToNode(node.value())
+                .setIncarnation(identity.incarnation())
+                .setProcess(health.process())
+                .setHost(identity.host())
+                .setPort(port())
+                .setRelease(Release.CURRENT.name())
+                .setMinClusterVersion(Release.CURRENT.minVersion())
+                .setMaxClusterVersion(Release.CURRENT.maxVersion())
+                .setChannel(channel)
+                .setClusterVersion(clusterVersion())
+                .build();
     }
 
-    private void admit(Socket socket) {
+    // ---- receiving ----------------------------------------------------------------------------------------------
+
+    private void accept(PeerSocket socket) {
+        socket.passTo(new Accepted(socket), SILENCE_MILLIS);
         unauthenticated.add(socket);
         if (unauthenticated.size() > MAX_UNAUTHENTICATED) {
             // Evict the oldest unauthenticated connection. A real node sends its greeting immediately.
-            Optional.ofNullable(unauthenticated.poll()).ifPresent(PeerConnections::close);
+            unauthenticated.remove().close();
         }
-        start("aitta-peer-in", () -> serve(socket));
     }
 
-    private void serve(Socket socket) {
-        try (socket) {
-            socket.setTcpNoDelay(true);
-            socket.setSoTimeout(SILENCE_MILLIS);
-            var secured = tls.isPresent() ? tls.get().accepted(socket) : socket;
-            var greeting = readGreeting(new DataInputStream(secured.getInputStream()));
-            if (!isAcceptable(greeting)) {
+    /** Reads the greeting and its padding, and then passes the socket on or closes it. */
+    private final class Accepted implements PeerSocket.Owner {
+        private final PeerSocket socket;
+        private @Nullable PeerGreeting greeting;
+
+        Accepted(PeerSocket socket) {
+            this.socket = socket;
+        }
+
+        @Override
+        public boolean admit(Type type, int length) throws ProtocolException {
+            PeerFrames.checkType(type, greeting == null ? Type.GREETING : Type.PADDING);
+            PeerFrames.checkLength(type, length, type.maxBytes);
+            return true;
+        }
+
+        @Override
+        public void receive(Type type) throws IOException {
+            if (greeting == null) {
+                greeting = PeerGreeting.parseFrom(socket.takeBody());
+            } else if (isAcceptable(greeting)) {
+                serve(greeting, socket);
+            } else {
                 rejectionListener.accept(greeting);
-                return;
+                socket.close();
             }
-            requireCommonVersion(greeting);
-            if (greeting.getChannel() == PeerGreeting.Channel.REPLICATION) {
-                secured.getOutputStream().write(Ints.toByteArray(PeerFrames.MAGIC));
-                var in = new DataInputStream(new BufferedInputStream(secured.getInputStream(), BUFFER_BYTES));
-                receive(greeting, socket, in);
-            } else if (data != null) {
-                unauthenticated.remove(socket);
-                data.serve(greeting, socket, secured);
-            }
-        } catch (RuntimeException | ProtocolException | SSLException e) {
-            warn("A connection from " + socket.getRemoteSocketAddress() + " to the replication port is closed: "
-                    + e.getMessage());
-        } catch (IOException e) {
-            log.debug("A connection from {} was closed: {}", socket.getRemoteSocketAddress(), e.getMessage());
-        } finally {
-            unauthenticated.remove(socket);
+        }
+
+        @Override
+        public void closed(Throwable why) {
+            forget(socket, why);
         }
     }
 
-    private static PeerGreeting readGreeting(DataInputStream in) throws IOException {
-        if (in.readInt() != PeerFrames.MAGIC) {
-            throw new ProtocolException("the other side is not an Aitta node");
+    private void serve(PeerGreeting greeting, PeerSocket socket) throws ProtocolException {
+        requireCommonVersion(greeting);
+        if (greeting.getChannel() == PeerGreeting.Channel.REPLICATION) {
+            socket.passTo(new Inbound(greeting, socket), SILENCE_MILLIS);
+            socket.send(PeerFrames.MAGIC);
+        } else if (data != null) {
+            unauthenticated.remove(socket);
+            data.accept(greeting, socket);
+        } else {
+            socket.close();
         }
-        var greeting = PeerGreeting.parseFrom(PeerFrames.read(in, Type.GREETING));
-        PeerFrames.read(in, Type.PADDING);
-        return greeting;
+    }
+
+    private void forget(PeerSocket socket, Throwable why) {
+        unauthenticated.remove(socket);
+        boolean isUsual =
+                why instanceof IOException && !(why instanceof ProtocolException || why instanceof SSLException);
+        // Warnings are rate-limited, because anyone who can connect can trigger them.
+        boolean warns = !isUsual && System.nanoTime() - warnedAtNanos >= WARN_INTERVAL_NANOS;
+        if (warns) {
+            warnedAtNanos = System.nanoTime();
+        }
+        log.atLevel(warns ? Level.WARN : Level.DEBUG)
+                .log(
+                        "A connection from {} to the replication port is closed: {}",
+                        socket.acceptedFrom,
+                        why.getMessage());
     }
 
     /**
@@ -437,7 +412,7 @@ public final class PeerConnections implements AutoCloseable {
         return (isMember(node, greeting.getProcess()) || isRegistered)
                 && greeting.getToNode().equals(health.self().value())
                 && !node.equals(health.self())
-                && (connected == null || connected.process() == greeting.getProcess());
+                && (connected == null || connected.greeting.getProcess() == greeting.getProcess());
     }
 
     private int clusterVersion() {
@@ -461,133 +436,104 @@ public final class PeerConnections implements AutoCloseable {
         return health.members().stream().anyMatch(member -> member.node().equals(node) && member.process() == process);
     }
 
-    private boolean isFenced(NodeId node, Inbound connection) {
-        return identity.topology().get().isFenced(node, connection.incarnation());
-    }
-
-    private void receive(PeerGreeting greeting, Socket socket, DataInputStream in) throws IOException {
-        var node = new NodeId(greeting.getFromNode());
-        // After this process was paused, the accept backlog has connections that their sender abandoned long ago. They
-        // close before the first heartbeat, and must not replace the current connection.
-        var heartbeats = new HeartbeatDecoder();
-        var first = heartbeats.decode(PeerFrames.read(in, Type.HEARTBEAT));
-        var connection = new Inbound(greeting.getProcess(), greeting.getIncarnation(), socket);
-        var replaced = inbound.put(node, connection);
-        boolean isSilent = false;
-        try {
-            unauthenticated.remove(socket);
-            if (replaced != null) {
-                close(replaced.socket());
-            }
-            dial(node, greeting.getHost(), greeting.getPort());
-            heard(node, connection, first);
-            while (!isClosed) {
-                // The upgrade may have been finalized just after a downgraded node has connected.
-                requireCommonVersion(greeting);
-                receiveFrame(node, connection, in, heartbeats);
-            }
-        } catch (SocketTimeoutException silence) {
-            isSilent = true;
-        } finally {
-            if (!isSilent && inbound.get(node) == connection) {
-                health.connectionClosed(node);
-            }
-            close(socket);
-            ended(node, connection, isSilent);
-        }
-    }
-
-    private void receiveFrame(NodeId node, Inbound connection, DataInputStream in, HeartbeatDecoder heartbeats)
-            throws IOException {
-        var type = PeerFrames.readType(in);
-        byte[] body = PeerFrames.readBody(in, type);
-        if (type == Type.HEARTBEAT) {
-            heard(node, connection, heartbeats.decode(body));
-        } else if (type == Type.BATCH) {
-            receive(node, PeerCodec.decode(body));
-        }
-    }
-
     private void receive(NodeId node, MessageBatch batch) {
         if (!batch.from().equals(node)) {
             throw new IllegalArgumentException("node " + node + " has sent a message of node " + batch.from());
         }
         var connection = inbound.get(node);
-        if (connection != null && !isFenced(node, connection)) {
+        if (connection != null && !connection.isFenced()) {
             receiver.accept(batch);
         }
     }
 
-    @SuppressWarnings("SynchronizeOnNonFinalField") // health is set once, before any thread starts.
-    private void heard(NodeId node, Inbound connection, Heartbeat heartbeat) {
-        boolean isFenced = isFenced(node, connection);
-        if (isFenced && !isMember(node, connection.process())) {
-            // Close the connection of the fenced process, or it would keep the node's new process from connecting.
-            close(connection.socket());
+    /** The connection on which a node sends its heartbeats and Raft's messages. */
+    private final class Inbound implements PeerSocket.Owner {
+        private final NodeId node;
+        private final PeerGreeting greeting;
+        private final PeerSocket socket;
+        /** The last heartbeat. It lists all nodes and nearly always equals the next one, which is then not decoded. */
+        private @Nullable Heartbeat heartbeat;
+
+        private byte[] heartbeatBytes = {};
+
+        Inbound(PeerGreeting greeting, PeerSocket socket) {
+            this.node = new NodeId(greeting.getFromNode());
+            this.greeting = greeting;
+            this.socket = socket;
         }
-        // Hold the monitor's lock, so that this heartbeat cannot be recorded after ended() has reported the node as
-        // lost.
-        synchronized (health) {
-            if (inbound.get(node) == connection) {
-                health.heard(node, connection.process(), isFenced ? heartbeat.withoutReplicas() : heartbeat);
+
+        boolean isFenced() {
+            return identity.topology().get().isFenced(node, greeting.getIncarnation());
+        }
+
+        @Override
+        public boolean admit(Type type, int length) throws ProtocolException {
+            // The upgrade may have been finalized just after a downgraded node has connected.
+            requireCommonVersion(greeting);
+            if (heartbeat == null) {
+                PeerFrames.checkType(type, Type.HEARTBEAT);
+            }
+            PeerFrames.checkLength(type, length, type.maxBytes);
+            return true;
+        }
+
+        @Override
+        public void receive(Type type) throws IOException {
+            byte[] body = socket.takeBody();
+            if (type == Type.BATCH) {
+                PeerConnections.this.receive(node, PeerCodec.decode(body));
+            } else if (type == Type.HEARTBEAT) {
+                if (heartbeat == null || !Arrays.equals(body, heartbeatBytes)) {
+                    heartbeat = PeerCodec.decodeHeartbeat(body);
+                    heartbeatBytes = body;
+                }
+                heard(heartbeat);
             }
         }
-        if (!heartbeat.hearsYou()) {
-            reopen(node, SILENCE_MILLIS);
-        }
-    }
 
-    /**
-     * Reports a node as lost after its inbound connection has ended, unless the node reconnects within
-     * {@link #RECONNECT_NANOS}. After a timeout ({@code isSilent}), there is no such grace period.
-     */
-    @SuppressWarnings("SynchronizeOnNonFinalField") // health is set once, before any thread starts.
-    private void ended(NodeId node, Inbound connection, boolean isSilent) {
-        long until = System.nanoTime() + (isSilent ? 0 : RECONNECT_NANOS);
-        while (until - System.nanoTime() > 0) {
-            LockSupport.parkNanos(until - System.nanoTime());
+        private void heard(Heartbeat latest) {
+            // After this process was paused, the accept backlog has connections that their sender abandoned long ago.
+            // They close before the first heartbeat, and must not replace the current connection.
+            var previous = inbound.put(node, this);
+            if (previous != this) {
+                unauthenticated.remove(socket);
+                if (previous != null) {
+                    previous.socket.close();
+                }
+                dial(node, greeting.getHost(), greeting.getPort());
+            }
+            boolean isFenced = isFenced();
+            health.heard(node, greeting.getProcess(), isFenced ? latest.withoutReplicas() : latest);
+            if (isFenced && !isMember(node, greeting.getProcess())) {
+                // The connection of a fenced process would keep the node's new process from connecting.
+                socket.close();
+            }
+            if (!latest.hearsYou()) {
+                reopenOutbound(SILENCE_MILLIS);
+            }
         }
-        synchronized (health) {
-            if (inbound.remove(node, connection)) {
+
+        @Override
+        public void closed(Throwable why) {
+            forget(socket, why);
+            if (why instanceof SocketTimeoutException) {
+                loseUnlessReplaced();
+            } else if (inbound.get(node) == this) {
+                health.connectionClosed(node);
+                sockets.inboundLoop.schedule(this::loseUnlessReplaced, RECONNECT_NANOS, TimeUnit.NANOSECONDS);
+            }
+        }
+
+        private void loseUnlessReplaced() {
+            if (inbound.remove(node, this)) {
                 health.lost(node);
-                reopen(node, 0);
+                reopenOutbound(0);
                 withData(all -> all.reset(node));
             }
         }
-    }
 
-    private void reopen(NodeId node, long ifOlderThanMillis) {
-        var connection = outbound.get(node);
-        if (connection != null) {
-            connection.reopenIfOlderThan(ifOlderThanMillis);
-        }
-    }
-
-    // ---- helpers ------------------------------------------------------------------------------------------------
-
-    /** Rate-limited, because anyone who can connect can trigger these warnings. */
-    private void warn(String message) {
-        long now = System.nanoTime();
-        if (now - warnedAtNanos >= WARN_INTERVAL_NANOS) {
-            warnedAtNanos = now;
-            log.warn(message);
-        } else {
-            log.debug(message);
-        }
-    }
-
-    static Thread start(String name, Runnable work) {
-        var thread = new Thread(work, name);
-        thread.setDaemon(true);
-        thread.start();
-        return thread;
-    }
-
-    static void close(AutoCloseable socket) {
-        try {
-            socket.close();
-        } catch (Exception e) {
-            log.warn("A connection between nodes cannot be closed", e);
+        private void reopenOutbound(long ifOlderThanMillis) {
+            Optional.ofNullable(outbound.get(node)).ifPresent(other -> other.reopenIfOlderThan(ifOlderThanMillis));
         }
     }
 }

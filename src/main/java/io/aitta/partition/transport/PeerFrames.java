@@ -1,11 +1,16 @@
 package io.aitta.partition.transport;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
-import java.io.EOFException;
+import io.aitta.health.Heartbeat;
+import io.aitta.proto.record.v1.DataMessage;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 
 /**
  * The framing on the replication port. The node that connects sends {@link #MAGIC} and a greeting, gets {@link #MAGIC}
@@ -19,7 +24,9 @@ final class PeerFrames {
     /**
      * The first four bytes in each direction. The same in all releases: the greeting carries the supported versions.
      */
-    static final int MAGIC = 0x41495403;
+    static final ByteString MAGIC = ByteString.fromHex("41495403");
+
+    static final int HEADER_BYTES = 5;
 
     /** The bytes of padding after a greeting, which make it larger than a jumbo frame. */
     static final int GREETING_PADDING = 10_000;
@@ -27,7 +34,8 @@ final class PeerFrames {
     /** The size in bytes to which a heartbeat is padded, so that it is larger than an Ethernet frame. */
     static final int HEARTBEAT_PADDING = 1_600;
 
-    private static final byte[] ZEROS = new byte[GREETING_PADDING];
+    private static final ByteString ZEROS = ByteString.copyFrom(new byte[GREETING_PADDING]);
+    private static final int ENCODER_BYTES = 512;
 
     /** A type's ordinal is its code on the wire, so add new types at the end. */
     enum Type {
@@ -40,7 +48,7 @@ final class PeerFrames {
          */
         DATA(0);
 
-        private final int maxBytes;
+        final int maxBytes;
 
         Type(int maxBytes) {
             this.maxBytes = maxBytes;
@@ -51,60 +59,70 @@ final class PeerFrames {
 
     private PeerFrames() {}
 
-    static void write(DataOutputStream out, Type type, byte[] message) throws IOException {
-        begin(out, type, message.length);
-        out.write(message);
+    static ByteString frame(Type type, byte[] body) {
+        return frame(type, UnsafeByteOperations.unsafeWrap(body));
     }
 
-    static void begin(DataOutputStream out, Type type, int length) throws IOException {
-        out.writeByte(type.ordinal());
-        out.writeInt(length);
+    private static ByteString frame(Type type, ByteString body) {
+        var header =
+                ByteBuffer.allocate(HEADER_BYTES).put((byte) type.ordinal()).putInt(body.size());
+        return UnsafeByteOperations.unsafeWrap(header.array()).concat(body);
     }
 
-    static void pad(DataOutputStream out, int bytes) throws IOException {
-        begin(out, Type.PADDING, bytes);
-        out.write(ZEROS, 0, bytes);
+    static ByteString padding(int bytes) {
+        return frame(Type.PADDING, ZEROS.substring(0, bytes));
     }
 
-    /** Writes a heartbeat, and pads it to {@link #HEARTBEAT_PADDING} bytes. In a large cluster it needs no padding. */
-    static void writeHeartbeat(DataOutputStream out, byte[] heartbeat) throws IOException {
-        write(out, Type.HEARTBEAT, heartbeat);
-        pad(out, Math.max(0, HEARTBEAT_PADDING - heartbeat.length));
+    /** A heartbeat, padded to {@link #HEARTBEAT_PADDING} bytes. In a large cluster it needs no padding. */
+    static ByteString heartbeat(Heartbeat heartbeat) {
+        byte[] body = PeerCodec.encode(heartbeat);
+        return frame(Type.HEARTBEAT, body).concat(padding(Math.max(0, HEARTBEAT_PADDING - body.length)));
     }
 
-    static Type readType(DataInputStream in) throws IOException {
-        int type = in.readUnsignedByte();
-        if (type >= TYPES.length) {
-            throw new ProtocolException("it has sent a frame of the unknown type " + type);
+    /** The frame of a large message shares its large values, because the heap may have no space for a copy. */
+    static ByteString data(DataMessage message) throws IOException {
+        if (message.getSerializedSize() <= DataConnections.MAX_SMALL_BYTES) {
+            return frame(Type.DATA, message.toByteString());
         }
-        return TYPES[type];
+        var pieces = new ArrayList<ByteString>();
+        var collector = new OutputStream() {
+            @Override
+            public void write(int oneByte) {
+                write(new byte[] {(byte) oneByte}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] bytes, int offset, int length) {
+                // The encoder reuses its buffer. A larger array belongs to a value, which is immutable.
+                pieces.add(
+                        bytes.length > ENCODER_BYTES
+                                ? UnsafeByteOperations.unsafeWrap(bytes, offset, length)
+                                : ByteString.copyFrom(bytes, offset, length));
+            }
+        };
+        var encoder = CodedOutputStream.newInstance(collector, ENCODER_BYTES);
+        message.writeTo(encoder);
+        encoder.flush();
+        return frame(Type.DATA, ByteString.copyFrom(pieces));
     }
 
-    /** Reads a whole frame that must have this type. */
-    static byte[] read(DataInputStream in, Type expected) throws IOException {
-        var type = readType(in);
+    static Type typeOf(byte code) throws ProtocolException {
+        if (code < 0 || code >= TYPES.length) {
+            throw new ProtocolException("it has sent a frame of the unknown type " + Byte.toUnsignedInt(code));
+        }
+        return TYPES[code];
+    }
+
+    static void checkType(Type type, Type expected) throws ProtocolException {
         if (type != expected) {
             throw new ProtocolException("it has sent a frame of type " + type + " instead of " + expected);
         }
-        return readBody(in, type);
     }
 
-    static int readLength(DataInputStream in, Type type, long maxBytes) throws IOException {
-        int length = in.readInt();
+    static void checkLength(Type type, int length, long maxBytes) throws ProtocolException {
         if (length < 0 || length > maxBytes) {
             throw new ProtocolException("it announces a " + type + " frame of " + Integer.toUnsignedString(length)
                     + " bytes; the limit is " + maxBytes);
         }
-        return length;
-    }
-
-    static byte[] readBody(DataInputStream in, Type type) throws IOException {
-        int length = readLength(in, type, type.maxBytes);
-        // readNBytes allocates as data arrives, rather than trusting the declared length.
-        byte[] body = in.readNBytes(length);
-        if (body.length < length) {
-            throw new EOFException("it ended in the middle of a frame");
-        }
-        return body;
     }
 }

@@ -3,7 +3,8 @@
  * {@link io.aitta.partition.transport.PeerConnections}, the TCP connections that carry Raft messages, and
  * {@link io.aitta.partition.transport.NodeRpcClient} for requests to other nodes' actors.
  *
- * <p>Three kinds of TCP connections use the replication port ({@code PeerConnections}). All carry protobuf.
+ * <p>Three kinds of TCP connections use the replication port ({@code PeerConnections}). All carry protobuf,
+ * in the frames of a {@code PeerSocket}, on a fixed number of Netty event loops ({@code PeerSockets}).
  *
  * <ul>
  *   <li><b>Replication</b>, one in each direction: Raft's messages and the heartbeats.

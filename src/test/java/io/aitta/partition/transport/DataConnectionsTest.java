@@ -159,6 +159,43 @@ class DataConnectionsTest {
     }
 
     @Test
+    void moreNodesNeedNoMoreThreads() throws Exception {
+        connect(Optional.empty());
+        var members = new ArrayList<>(List.of(one.member(), two.member()));
+        // Their address is that of n2, which rejects them.
+        for (int i = 3; i < 53; i++) {
+            members.add(new Member(
+                    new NodeId("n" + i), i, two.member().address(), two.connections.port(), NodeState.UP, 0, true));
+        }
+        long before = transportThreads();
+        one.health.membersChanged(members);
+        Await.until("the last one was dialed", () -> one.health.hasExited(new NodeId("n52"), 52));
+
+        // A loop whose thread is descheduled in a task starts another one.
+        assertThat(transportThreads()).isPositive().isLessThan(before + 10);
+    }
+
+    private static long transportThreads() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> thread.getName().matches("aitta-(peer|data)-.*"))
+                .count();
+    }
+
+    @Test
+    void theFrameOfALargeMessageSharesItsValue() throws Exception {
+        byte[] value = new byte[1 << 20];
+        var message = DataMessage.newBuilder()
+                .setSnapshotResponse(
+                        SnapshotResponse.newBuilder().setTransfer(7).setHistory(UnsafeByteOperations.unsafeWrap(value)))
+                .build();
+        var frame = PeerFrames.data(message);
+        value[value.length / 2] = 1;
+
+        assertThat(frame.substring(PeerFrames.HEADER_BYTES).equals(message.toByteString()))
+                .isTrue();
+    }
+
+    @Test
     void bothNodesLearnOfALostConnectionAndOpenANewOne() throws Exception {
         connect(Optional.empty());
 

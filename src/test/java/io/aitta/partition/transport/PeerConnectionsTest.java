@@ -16,7 +16,6 @@ import io.aitta.health.Fault;
 import io.aitta.health.HealthMonitor;
 import io.aitta.health.Heartbeat;
 import io.aitta.partition.transport.MessageBatch.Envelope;
-import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -126,6 +125,38 @@ class PeerConnectionsTest {
         }
         assertThat(two.health().heartbeatFor(N1).hearsYou()).isFalse();
         connect(open(N1, 3, 0, Optional.of(ours.ofNode("n1"))), two);
+    }
+
+    @Test
+    void aCertificateForAnotherHostIsRejected() throws Exception {
+        var tls = Optional.of(new TestCa(Files.createDirectory(dir.resolve("elsewhere")), "n1=127.0.0.9").ofNode("n1"));
+        var one = open(N1, 1, 0, tls);
+        introduce(one, open(N2, 2, 0, tls));
+        awaitRejected(one);
+    }
+
+    @Test
+    @Tag("slow")
+    void aPausedReceiverKeepsSendingHeartbeatsAndLosesNoNode() throws Exception {
+        var one = open(N1, 1);
+        var two = open(N2, 2);
+        connect(one, two);
+        var lost = new LinkedBlockingQueue<NodeId>();
+        for (var end : List.of(one, two)) {
+            end.health().onNodeChanged(node -> {
+                if (!end.health().isConnected(node)) {
+                    lost.add(node);
+                }
+            });
+        }
+        // The next heartbeat from n1 stops n2's inbound loop.
+        synchronized (two.health()) {
+            assertThat(lost.poll(PeerConnections.SILENCE_MILLIS + 700, TimeUnit.MILLISECONDS))
+                    .isNull();
+        }
+        one.send(message(1));
+        assertThat(next()).isEqualTo(message(1));
+        assertThat(lost).isEmpty();
     }
 
     @Test
@@ -294,7 +325,7 @@ class PeerConnectionsTest {
         assertThat(next()).isEqualTo(message(2));
     }
 
-    /** All that a node sends on a connection, without the padding. */
+    /** All that a node sends on a connection, without the padding. The numbers pin the wire format. */
     private static byte[] conversation(End one) throws IOException {
         var bytes = new ByteArrayOutputStream();
         var out = new DataOutputStream(bytes);
@@ -304,14 +335,19 @@ class PeerConnectionsTest {
                 .setProcess(1)
                 .setHost(HOST)
                 .setPort(one.connections().port());
-        out.writeInt(PeerFrames.MAGIC);
-        PeerFrames.write(out, Type.GREETING, greeting.build().toByteArray());
-        PeerFrames.pad(out, 0);
+        out.writeInt(0x41495403);
+        writeFrame(out, 1, greeting.build().toByteArray());
+        writeFrame(out, 0, new byte[0]);
         var fault = Optional.of(new Fault(Fault.Kind.DISK_SLOW, "slow"));
-        PeerFrames.write(
-                out, Type.HEARTBEAT, PeerCodec.encode(new Heartbeat(true, true, false, Set.of(N1, N2), fault, 3)));
-        PeerFrames.write(out, Type.BATCH, PeerCodec.encode(message(1)));
+        writeFrame(out, 2, PeerCodec.encode(new Heartbeat(true, true, false, Set.of(N1, N2), fault, 3)));
+        writeFrame(out, 3, PeerCodec.encode(message(1)));
         return bytes.toByteArray();
+    }
+
+    private static void writeFrame(DataOutputStream out, int type, byte[] body) throws IOException {
+        out.writeByte(type);
+        out.writeInt(body.length);
+        out.write(body);
     }
 
     /** Whether the node closes the connection after it got {@code words}. It may send a short response first. */

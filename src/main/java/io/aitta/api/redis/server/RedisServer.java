@@ -20,11 +20,11 @@ import io.aitta.api.redis.push.FeedAccess;
 import io.aitta.api.redis.push.KeyspaceNotifications;
 import io.aitta.api.redis.push.Subscriptions;
 import io.aitta.api.redis.push.Tracking;
-import io.aitta.api.redis.socket.RoundEventLoop;
 import io.aitta.api.redis.socket.Sockets;
-import io.aitta.api.redis.socket.TlsHandlers;
 import io.aitta.common.HostPort;
 import io.aitta.common.PartitionId;
+import io.aitta.common.netty.RoundEventLoop;
+import io.aitta.common.netty.TlsHandlers;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.FileDescriptorLimit;
@@ -223,8 +223,8 @@ public final class RedisServer {
         private void addTls(SocketChannel channel, Duration handshakeTimeout) {
             protection
                     .tls()
-                    .ifPresent(tls ->
-                            TlsHandlers.addTo(channel, tls, services.fragments().tasks(), handshakeTimeout));
+                    .ifPresent(tls -> TlsHandlers.addTo(
+                            channel, tls.serverEngine(), services.fragments().tasks(), handshakeTimeout));
         }
     }
 

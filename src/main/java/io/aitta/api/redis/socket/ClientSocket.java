@@ -1,6 +1,7 @@
 package io.aitta.api.redis.socket;
 
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.common.netty.RoundEventLoop;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;

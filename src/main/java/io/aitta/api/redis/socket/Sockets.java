@@ -1,11 +1,8 @@
 package io.aitta.api.redis.socket;
 
+import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.round.RoundExecutor;
-import io.netty.buffer.AbstractByteBufAllocator;
-import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
-import io.netty.buffer.UnpooledDirectByteBuf;
-import io.netty.buffer.UnpooledHeapByteBuf;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
@@ -54,9 +51,6 @@ public final class Sockets {
 
     private final List<RoundEventLoop> loops;
 
-    /** One for each of the {@link #loops}. */
-    private final List<HeapAllocator> allocators;
-
     private final List<Channel> listeners = new CopyOnWriteArrayList<>();
     /** The index of the loop that got the last connection, for round-robin assignment. Confined to the first loop. */
     private int nextLoop;
@@ -70,10 +64,10 @@ public final class Sockets {
         // Use the actor system's thread factory, whose threads report fatal errors to the actor system.
         var threads = ((MonitorableThreadFactory) classic.threadFactory()).withName(system.name() + "-redis");
         var dispatcher = system.settings().config().getConfig("pekko.actor.default-dispatcher");
-        loops = Stream.generate(() -> new RoundEventLoop(threads))
+        loops = Stream.generate(() -> new RoundEventLoop(threads, SMALL_READ_BYTES))
                 .limit(RoundExecutor.Configurator.threads(dispatcher))
                 .toList();
-        allocators = loops.stream().map(loop -> new HeapAllocator()).toList();
+
         classic.registerOnTermination((Runnable) () -> close().join());
     }
 
@@ -135,7 +129,7 @@ public final class Sockets {
             var channel = (SocketChannel) accepted;
             nextLoop = (nextLoop + 1) % loops.size();
             try {
-                configure(channel, allocators.get(nextLoop));
+                configure(channel, loops.get(nextLoop).allocator());
                 acceptor.accept(channel, loops.get(nextLoop));
             } catch (ChannelException gone) {
                 // Some systems reject the options of a socket that the client has reset already.
@@ -170,35 +164,5 @@ public final class Sockets {
         config.setOption(
                 NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), KEEP_ALIVE_SECONDS / KEEP_ALIVE_PROBES);
         config.setOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT), KEEP_ALIVE_PROBES);
-    }
-
-    /** Keeps buffers in the heap, which has a budget. Netty's pools would hold native memory, which has none. */
-    private static final class HeapAllocator extends AbstractByteBufAllocator {
-        /**
-         * The buffer that all small reads of one event loop reuse. A TLS handler keeps it while a record is incomplete.
-         */
-        private final ByteBuf reused = heapBuffer(SMALL_READ_BYTES, SMALL_READ_BYTES);
-
-        @Override
-        public ByteBuf ioBuffer(int initialCapacity) {
-            return initialCapacity <= SMALL_READ_BYTES && reused.refCnt() == 1
-                    ? reused.clear().retain()
-                    : heapBuffer(initialCapacity);
-        }
-
-        @Override
-        protected ByteBuf newHeapBuffer(int initialCapacity, int maxCapacity) {
-            return new UnpooledHeapByteBuf(this, initialCapacity, maxCapacity);
-        }
-
-        @Override
-        protected ByteBuf newDirectBuffer(int initialCapacity, int maxCapacity) {
-            return new UnpooledDirectByteBuf(this, initialCapacity, maxCapacity);
-        }
-
-        @Override
-        public boolean isDirectBufferPooled() {
-            return false;
-        }
     }
 }

@@ -1,6 +1,5 @@
-package io.aitta.api.redis.socket;
+package io.aitta.common.netty;
 
-import io.aitta.security.Tls;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
@@ -8,6 +7,7 @@ import io.netty.channel.ChannelPromise;
 import io.netty.handler.ssl.SslHandler;
 import java.time.Duration;
 import java.util.concurrent.Executor;
+import javax.net.ssl.SSLEngine;
 
 /**
  * Adds TLS to a channel, and bounds what Netty's TLS handler buffers. On its own, that handler can buffer without limit
@@ -17,7 +17,7 @@ import java.util.concurrent.Executor;
 public final class TlsHandlers extends ChannelOutboundHandlerAdapter {
     /**
      * The number of unsent TLS records at which the connection is closed. It is far more than a handshake or one write
-     * of the {@code Connection} produces.
+     * of a connection produces.
      */
     private static final int MAX_UNSENT_RECORDS = 32;
 
@@ -32,13 +32,13 @@ public final class TlsHandlers extends ChannelOutboundHandlerAdapter {
     }
 
     /**
-     * Adds the handlers, with the certificate that was loaded last.
+     * Adds the handlers.
      *
      * @param handshakeThreads for the cryptography of handshakes, which is too slow for the event loop
      */
-    public static void addTo(Channel channel, Tls tls, Executor handshakeThreads, Duration handshakeTimeout) {
+    public static void addTo(Channel channel, SSLEngine engine, Executor handshakeThreads, Duration handshakeTimeout) {
         var limits = new TlsHandlers(channel, handshakeThreads);
-        var encryption = new SslHandler(tls.serverEngine(), limits::runHandshakeStep);
+        var encryption = new SslHandler(engine, limits::runHandshakeStep);
         encryption.setHandshakeTimeoutMillis(handshakeTimeout.toMillis());
         channel.pipeline().addLast(limits, encryption);
     }

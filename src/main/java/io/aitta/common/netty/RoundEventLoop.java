@@ -1,6 +1,11 @@
-package io.aitta.api.redis.socket;
+package io.aitta.common.netty;
 
 import io.aitta.common.round.RoundExecutor;
+import io.netty.buffer.AbstractByteBufAllocator;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.UnpooledDirectByteBuf;
+import io.netty.buffer.UnpooledHeapByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelPromise;
@@ -44,18 +49,29 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     private final Promise<Void> terminated = ImmediateEventExecutor.INSTANCE.newPromise();
     private final IoHandler io;
     private final RoundExecutor rounds;
+    private final ByteBufAllocator allocator;
 
     /** The thread that is polling for I/O, and so counts as in the event loop; null between polls. */
     private volatile @Nullable Thread pollingThread;
 
     private volatile boolean isShuttingDown;
 
-    /** Starts the loop, which runs until {@link #shutdownGracefully}. */
-    RoundEventLoop(ThreadFactory threads) {
+    /**
+     * Starts the loop, which runs until {@link #shutdownGracefully}.
+     *
+     * @param smallReadBytes reads up to this size share one buffer
+     */
+    public RoundEventLoop(ThreadFactory threads, int smallReadBytes) {
+        allocator = new HeapAllocator(smallReadBytes);
         io = NioIoHandler.newFactory().newHandler(this);
         rounds = RoundExecutor.eventLoop(new Poller(), threads);
         ioTasks.add(io::initialize);
         rounds.execute(() -> {});
+    }
+
+    /** The allocator for the channels of this loop. */
+    public ByteBufAllocator allocator() {
+        return allocator;
     }
 
     /** Runs a task that may be slow, outside of Netty. Tasks may overlap. After the shutdown, the task is dropped. */
@@ -63,11 +79,14 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
         try {
             rounds.execute(task);
         } catch (RejectedExecutionException shutDown) {
-            LOG.debug("Dropping a task, because the Redis port is closed");
+            LOG.debug("Dropping a task, because its event loop has stopped");
         }
     }
 
-    /** Runs a short task before the next poll. After the shutdown, the task is dropped: all channels are closed. */
+    /**
+     * Runs a short task in the event loop. If the caller is such a task, or a scheduled one, the sockets are polled in
+     * between, so tasks cannot starve the I/O. After the shutdown, the task is dropped: all channels are closed.
+     */
     @Override
     public void execute(Runnable task) {
         if (!isTerminated()) {
@@ -129,15 +148,21 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     }
 
     private void runIoTasks() {
-        for (Runnable task; (task = ioTasks.poll()) != null || (task = pollScheduledTask()) != null; ) {
+        for (int waiting = ioTasks.size(); waiting > 0; waiting--) {
+            safeExecute(ioTasks.remove());
+        }
+        long now = ticker().nanoTime();
+        for (Runnable task; (task = pollScheduledTask(now)) != null; ) {
             safeExecute(task);
         }
     }
 
     private void terminate() {
         runIoTasks();
-        io.prepareToDestroy();
-        runIoTasks();
+        do {
+            io.prepareToDestroy();
+            runIoTasks();
+        } while (!ioTasks.isEmpty());
         cancelScheduledTasks();
         io.destroy();
         rounds.shutdown();
@@ -232,5 +257,37 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     @Override
     public boolean awaitTermination(long timeout, TimeUnit unit) throws InterruptedException {
         return terminated.await(timeout, unit);
+    }
+
+    /** Keeps buffers in the heap, which has a budget. Netty's pools would hold native memory, which has none. */
+    private static final class HeapAllocator extends AbstractByteBufAllocator {
+        /** The buffer that all small reads reuse. A TLS handler keeps it while a record is incomplete. */
+        private final ByteBuf reused;
+
+        HeapAllocator(int reusedBytes) {
+            reused = heapBuffer(reusedBytes, reusedBytes);
+        }
+
+        @Override
+        public ByteBuf ioBuffer(int initialCapacity) {
+            return initialCapacity <= reused.capacity() && reused.refCnt() == 1
+                    ? reused.clear().retain()
+                    : heapBuffer(initialCapacity);
+        }
+
+        @Override
+        protected ByteBuf newHeapBuffer(int initialCapacity, int maxCapacity) {
+            return new UnpooledHeapByteBuf(this, initialCapacity, maxCapacity);
+        }
+
+        @Override
+        protected ByteBuf newDirectBuffer(int initialCapacity, int maxCapacity) {
+            return new UnpooledDirectByteBuf(this, initialCapacity, maxCapacity);
+        }
+
+        @Override
+        public boolean isDirectBufferPooled() {
+            return false;
+        }
     }
 }

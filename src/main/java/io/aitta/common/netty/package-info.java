@@ -1,0 +1,4 @@
+/**
+ * What the Redis port and the replication port add to Netty. Start with {@link io.aitta.common.netty.RoundEventLoop}.
+ */
+package io.aitta.common.netty;

@@ -15,6 +15,7 @@ import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.flow.WriteLimit;
 import io.aitta.partition.replica.flow.WriteLoad;
 import io.aitta.partition.replica.flow.WriteThrottle;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.replica.snapshot.OutgoingSnapshot;
 import io.aitta.partition.replica.snapshot.SnapshotHistory;
 import io.aitta.partition.replica.snapshot.SnapshotReceivers;
@@ -136,6 +137,21 @@ public final class LocalReplica implements SnapshotSource {
     @Override
     public ReplicaStore store() {
         return store;
+    }
+
+    /** Serves another node's read on the calling thread. Empty if the read must wait or fails, which is left to the actor. */
+    public Optional<Replica.ReadValues> tryRead(Replica.Read read, Query.Keys keys) {
+        if (read.isLate(nowNanos()) || isStuck() || stalls.stall().isPresent()) {
+            return Optional.empty();
+        }
+        try {
+            return stalls.watch(() -> reads().readUnlessBusy(keys.gets(), reads().asChosen(read.level()), true))
+                    .map(found -> new Replica.ReadValues(
+                            read.correlation(), found.index(), found.strong(), found.outcomes()));
+        } catch (RuntimeException notServed) {
+            // The actor repeats the read, and then loads its rows, or reports the failure.
+            return Optional.empty();
+        }
     }
 
     /** Makes a call to the store, which counts as a hung disk if it takes too long. See {@link StallDetector#watch}. */

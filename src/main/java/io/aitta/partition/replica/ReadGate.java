@@ -151,7 +151,7 @@ public final class ReadGate {
     }
 
     /**
-     * Serves a read on the calling thread, which belongs to a client port. Returns empty if this replica may not serve
+     * Serves a read on the calling thread, which belongs to a port. Returns empty if this replica may not serve
      * the read now, or if too many port threads are already running commands on it. The read then waits in the
      * replica's queue, so slow reads cannot use up the port threads.
      *

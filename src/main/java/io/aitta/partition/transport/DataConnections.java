@@ -112,6 +112,12 @@ final class DataConnections implements DataTransport {
         connectionFor(to, message).ifPresent(connection -> connection.send(message));
     }
 
+    @Override
+    public void executeForRequestOf(NodeId node, Runnable task) {
+        var pair = pairs.get(node);
+        (pair == null ? sockets.requestLoops.get(0) : pair.requests().loop).executeInRound(task);
+    }
+
     /**
      * The connection for a message of this size. If the node is unknown, reports a lost connection and returns empty.
      */

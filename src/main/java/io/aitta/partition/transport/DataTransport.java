@@ -41,4 +41,11 @@ public interface DataTransport {
      * connection to it is closed.
      */
     void send(NodeId to, DataMessage message);
+
+    /**
+     * Runs a task on the thread that receives a node's requests, after the messages that have arrived. So it wakes no
+     * thread, nor does a small message that it sends to that node. If the task is slow, another thread takes over the
+     * connections.
+     */
+    void executeForRequestOf(NodeId node, Runnable task);
 }

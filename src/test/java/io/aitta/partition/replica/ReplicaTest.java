@@ -42,6 +42,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -602,6 +603,36 @@ class ReplicaTest {
         read(new ReadLevel.Session(1_000));
         assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong())
                 .isTrue();
+    }
+
+    @Test
+    void aForwardedReadIsServedOnTheTransportsThreadUnlessItMustWaitOrFails() {
+        var here = new FakeTransport(N1, 1);
+        var there = new FakeTransport(N2, 2);
+        FakeTransport.connect(here, there);
+        new RequestTransport(here, replicas, resources.clock(), null).start(response -> {}, node -> {});
+        var origin = new RequestTransport(there, replicas, resources.clock(), null);
+        var responders = new CopyOnWriteArrayList<Thread>();
+        origin.start(
+                response -> {
+                    responders.add(Thread.currentThread());
+                    requester.getRef().tell(response);
+                },
+                node -> {});
+        var read = Requests.read(ReadLevel.STRONG, 30_000, requester.getRef(), 77, 0, FakeStore.gets("k"));
+
+        becomes(lapsed());
+        origin.of(PARTITION, N1).tell(read);
+        becomes(Statuses.primary(N1, 3));
+        requester.expectMessageClass(Replica.ReadValues.class);
+        origin.of(PARTITION, N1).tell(read);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong())
+                .isTrue();
+        store.corrupt();
+        origin.of(PARTITION, N1).tell(read);
+        requester.expectMessageClass(Replica.Settled.class);
+
+        assertThat(responders).map(Thread.currentThread()::equals).containsExactly(false, true, false);
     }
 
     private static Status lapsed() {

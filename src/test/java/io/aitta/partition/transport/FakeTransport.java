@@ -71,4 +71,9 @@ public final class FakeTransport implements DataTransport {
     public void send(NodeId to, DataMessage message) {
         network.accept(to, message);
     }
+
+    @Override
+    public void executeForRequestOf(NodeId node, Runnable task) {
+        task.run();
+    }
 }

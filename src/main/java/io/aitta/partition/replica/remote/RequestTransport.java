@@ -1,29 +1,40 @@
 package io.aitta.partition.replica.remote;
 
+import com.google.common.collect.Iterables;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Queries;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
 import io.aitta.partition.replica.Requester;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionNames;
+import io.aitta.partition.replica.requests.Query;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.ReplicaRequest;
 import io.aitta.proto.record.v1.ReplicaResponse;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
  * Carries requests to the replicas of other nodes, and their responses directly to the node that waits for them.
  *
+ * <p>A read of plain values is served on the transport's thread if possible, so that it does not queue behind writes.
+ *
  * <p>If too much data waits to be sent, requests and the results of reads are rejected with OVERLOADED, which callers
  * retry. The outcomes of writes are always sent. Thread-safe.
  */
 public final class RequestTransport implements ReplicaRefs {
+    /** Limits the threads and the memory that slow reads can take. Further reads queue at the replicas' actors. */
+    private final Semaphore readers =
+            new Semaphore(Math.min(8, Runtime.getRuntime().availableProcessors() / 2) + 1);
+
     private final DataTransport network;
     private final LocalReplicas replicas;
     private final NodeClock clock;
@@ -58,7 +69,7 @@ public final class RequestTransport implements ReplicaRefs {
             @Override
             public void receive(NodeId from, DataMessage message) {
                 if (message.hasRequest()) {
-                    deliver(message.getRequest());
+                    deliver(from, message.getRequest());
                 } else if (message.hasResponse()) {
                     deliver(message.getResponse());
                 }
@@ -96,10 +107,33 @@ public final class RequestTransport implements ReplicaRefs {
         }
     }
 
-    private void deliver(ReplicaRequest encoded) {
+    private void deliver(NodeId from, ReplicaRequest encoded) {
         var partition = PartitionNames.decode(encoded.getPartition());
         var origin = new Remote(this, new NodeId(encoded.getOrigin()), encoded.getOriginProcess());
         var request = RequestCodec.decode(encoded, origin, clock.nanos());
+        if (request instanceof Replica.Read read
+                && read.query() instanceof Query.Keys keys
+                && Iterables.all(keys.gets(), Queries::needsOnlyValue)) {
+            network.executeForRequestOf(from, () -> readHere(partition, read, keys)
+                    .ifPresentOrElse(origin::tell, () -> tellActor(partition, read)));
+        } else {
+            tellActor(partition, request);
+        }
+    }
+
+    private Optional<Replica.ReadValues> readHere(PartitionId partition, Replica.Read read, Query.Keys keys) {
+        var replica = replicas.get(partition);
+        if (replica == null || !readers.tryAcquire()) {
+            return Optional.empty();
+        }
+        try {
+            return replica.tryRead(read, keys);
+        } finally {
+            readers.release();
+        }
+    }
+
+    private void tellActor(PartitionId partition, Replica.Request request) {
         var running = replicas.get(partition);
         if (running != null) {
             running.actor().tell(request);

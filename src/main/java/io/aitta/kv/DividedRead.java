@@ -201,7 +201,7 @@ public final class DividedRead {
      * would find no element. Otherwise it has no outcome, and the command must run at the coordinator. Null for
      * XREADGROUP, which creates its consumer even if it finds nothing.
      */
-    public static @Nullable DividedRead ofFirstLook(RedisRequest request, SlotMap slots) {
+    public static @Nullable DividedRead ofPrecheck(RedisRequest request, SlotMap slots) {
         var blocking = DataCommands.blocking(request.getCommands(0)).orElseThrow();
         if (blocking.type() == ValueType.VALUE_TYPE_STREAM) {
             return blocking.group().isEmpty() ? ofIdleStreams(request, slots) : null;
@@ -212,7 +212,7 @@ public final class DividedRead {
                 (found, nowMillis) -> found.stream().anyMatch(GetOutcome::hasValue) ? null : NIL);
     }
 
-    /** Whether a request needs no coordinator as long as it finds nothing: XREAD, or a command with a {@linkplain #ofFirstLook first look}. */
+    /** Whether a request needs no coordinator as long as it finds nothing: XREAD, or a command with a {@linkplain #ofPrecheck precheck}. */
     public static boolean canFindNothing(RedisRequest request) {
         if (request.getTransaction()) {
             return false;

@@ -36,7 +36,7 @@ public final class RequestCursor {
     static final byte[] LOCKED = Outcome.newBuilder().setLocked(true).build().toByteArray();
     private static final byte[] DEFERRED =
             Outcome.newBuilder().setDeferred(true).build().toByteArray();
-    private static final Outcome OUT_OF_TURN =
+    private static final Outcome OUT_OF_ORDER =
             Rejected.outcome(ErrorReason.INVALID_SESSION, "the previous batch of the session is not complete");
 
     private final List<Request> requests;
@@ -161,7 +161,7 @@ public final class RequestCursor {
         }
         return retries.respond(stamp, 0, entry.timestampMillis())
                 .map(known -> entry.parse(Outcome.parser(), known))
-                .orElseGet(() -> retries.isInOrder(stamp) ? null : OUT_OF_TURN);
+                .orElseGet(() -> retries.isInOrder(stamp) ? null : OUT_OF_ORDER);
     }
 
     /** Ends the current request with its outcomes so far. */

@@ -69,7 +69,7 @@ public enum WriteDelay {
     MISROUTED(Resumer.NEXT_BATCH),
 
     /** The write is in a conditional batch, and an earlier write of its lane may have to be sent again. */
-    OUT_OF_TURN(Resumer.NEXT_BATCH),
+    OUT_OF_ORDER(Resumer.NEXT_BATCH),
 
     /** A blocking command has found no element, or its element is held until its node has shown that it is alive. */
     BLOCKED(Resumer.DELIVERY),

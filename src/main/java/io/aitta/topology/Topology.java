@@ -267,7 +267,7 @@ public final class Topology {
 
     /**
      * The hidden partition that runs a table's transactions across partitions. A table has one if it has several
-     * partitions and the cluster version enables such transactions.
+     * partitions.
      */
     public Optional<PartitionInfo> coordinatorOf(String table) {
         return Optional.ofNullable(coordinators.get(table));

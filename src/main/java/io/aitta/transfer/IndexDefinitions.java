@@ -30,7 +30,7 @@ public final class IndexDefinitions {
 
     private IndexDefinitions() {}
 
-    /** The commands that create a table's indexes, followed by those for its aliases. The table has one partition, and the cluster version enables search. */
+    /** The commands that create a table's indexes, followed by those for its aliases. The table has one partition. */
     public static List<List<String>> read(AittaTable table) {
         var reply = table.withConsistency(Consistency.STRONG)
                 .execute("FT._DEFINITIONS")

@@ -113,7 +113,7 @@ public final class FakeChanges implements ChangeAccess {
     }
 
     @Override
-    public synchronized Asked where(PartitionId partition, Consumer<Response> then) {
+    public synchronized Cancellable where(PartitionId partition, Consumer<Response> then) {
         then.accept(kept(partition));
         return () -> {};
     }
@@ -121,11 +121,11 @@ public final class FakeChanges implements ChangeAccess {
     private Response kept(PartitionId partition) {
         var log = entries.getOrDefault(partition, new TreeMap<>());
         long oldest = keptAfter.getOrDefault(partition, 0L);
-        return new Response.Kept(oldest, log.isEmpty() ? oldest : log.lastKey(), slotsOf(partition));
+        return new Response.RetainedRange(oldest, log.isEmpty() ? oldest : log.lastKey(), slotsOf(partition));
     }
 
     @Override
-    public synchronized Asked changes(
+    public synchronized Cancellable changes(
             PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then) {
         asked++;
         var handle = new Object();

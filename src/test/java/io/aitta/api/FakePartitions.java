@@ -94,7 +94,7 @@ public final class FakePartitions implements PartitionAccess {
     @Override
     public Wait await(
             PartitionAccess.Write command,
-            Supplier<DividedRead> firstLook,
+            Supplier<DividedRead> precheck,
             long deadlineNanos,
             Consumer<WriteReply> observer) {
         if (onAwait != null) {
@@ -206,8 +206,8 @@ public final class FakePartitions implements PartitionAccess {
         if (logs != null && query.after() == Query.Changes.INDEX_ONLY) {
             var reply = new CompletableFuture<ChangeAccess.Response>();
             logs.where(partition, reply::complete);
-            return reply.thenApply(ChangeAccess.Response.Kept.class::cast)
-                    .thenApply(kept -> new ChangesReply.Kept(kept.oldestAfter(), kept.index(), kept.slots()));
+            return reply.thenApply(ChangeAccess.Response.RetainedRange.class::cast)
+                    .thenApply(kept -> new ChangesReply.RetainedRange(kept.oldestAfter(), kept.index(), kept.slots()));
         }
         return logs != null && query.longPoll() ? poll(partition, query) : scans.changes(query.after());
     }
@@ -222,8 +222,8 @@ public final class FakePartitions implements PartitionAccess {
                 return new ChangesReply.Page(
                         changed.changes(), changed.changes().lookedAtTo(), 1, 0, null);
             }
-            return found instanceof ChangeAccess.Response.Kept kept
-                    ? new ChangesReply.Kept(kept.oldestAfter(), kept.index(), kept.slots())
+            return found instanceof ChangeAccess.Response.RetainedRange kept
+                    ? new ChangesReply.RetainedRange(kept.oldestAfter(), kept.index(), kept.slots())
                     : ((ChangeAccess.Response.Rejected) found).rejection();
         });
     }

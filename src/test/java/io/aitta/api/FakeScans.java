@@ -169,7 +169,7 @@ public final class FakeScans {
     public synchronized CompletionStage<ChangesReply> changes(long afterIndex) {
         boolean isFirst = changesAsked++ == 0;
         if (afterIndex < changesAfter || forgetsAfterFirstPage && !isFirst) {
-            return CompletableFuture.completedFuture(new ChangesReply.Kept(afterIndex + 1, 7, SlotRange.ALL));
+            return CompletableFuture.completedFuture(new ChangesReply.RetainedRange(afterIndex + 1, 7, SlotRange.ALL));
         }
         long index = isFirst || changed.isEmpty() ? 7 : Math.max(7, changed.lastKey());
         Long next = changed.higherKey(afterIndex);

@@ -364,7 +364,7 @@ final class SimulatedNode {
             release(partition, clock.getAsLong());
         }
         if (query.after() < partition.keptAfter) {
-            return new ChangesReply.Kept(partition.keptAfter, partition.index, partition.slots);
+            return new ChangesReply.RetainedRange(partition.keptAfter, partition.index, partition.slots);
         }
         long to = Math.max(query.after(), Math.min(partition.index, query.after() + 3));
         var entries = partition.binlog.stream()

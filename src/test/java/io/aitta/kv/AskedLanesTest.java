@@ -50,7 +50,7 @@ class AskedLanesTest {
     }
 
     @Test
-    void aSilentNodeIsAskedFirstAndKeepsItsTurn() {
+    void aSilentNodeIsAskedFirstAndKeepsItsPlace() {
         blockForLong("n2", "blpop q 0");
         blockForLong("own", "blpop q 0");
 

@@ -167,8 +167,8 @@ class WatermarkReaderTest {
     }
 
     @Test
-    void theFirstLookOfABlockingCommandHasAnOutcomeOnlyIfItFindsNothing() {
-        var pop = DividedRead.ofFirstLook(Commands.request(command("brpop", "a", "b", 0)), SLOTS);
+    void thePrecheckOfABlockingCommandHasAnOutcomeOnlyIfItFindsNothing() {
+        var pop = DividedRead.ofPrecheck(Commands.request(command("brpop", "a", "b", 0)), SLOTS);
         var xread = divide("xread", "streams", "a", "b", 5, 5);
         assertThat(read(pop)).hasSize(1);
 

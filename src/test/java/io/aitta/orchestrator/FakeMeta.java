@@ -85,7 +85,7 @@ final class FakeMeta extends UnaskedPartitions {
 
     @Override
     public Wait await(
-            Write command, Supplier<DividedRead> firstLook, long deadlineNanos, Consumer<WriteReply> observer) {
+            Write command, Supplier<DividedRead> precheck, long deadlineNanos, Consumer<WriteReply> observer) {
         throw new AssertionError("blocked commands need a real primary");
     }
 

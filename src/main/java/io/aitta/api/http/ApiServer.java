@@ -13,8 +13,8 @@ import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
+import io.aitta.api.http.HttpGuard.RequestedAction;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
-import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.RequestMetrics.Kind;
 import io.aitta.proto.v1.ApiError;
@@ -131,11 +131,11 @@ final class ApiServer {
     }
 
     /** The permission that a request requires. Requests that match no route require read permission. */
-    Wanted wanted(HttpRequest request) {
+    RequestedAction wanted(HttpRequest request) {
         return routeOf(request)
-                .map(found -> new Wanted(found.route.need(), found.route.name(), table(found, request)))
-                .orElseGet(() ->
-                        new Wanted(RequiredPermission.READ, request.getUri().path(), Optional.empty()));
+                .map(found -> new RequestedAction(found.route.need(), found.route.name(), table(found, request)))
+                .orElseGet(() -> new RequestedAction(
+                        RequiredPermission.READ, request.getUri().path(), Optional.empty()));
     }
 
     private static Optional<String> table(Found found, HttpRequest request) {

@@ -32,7 +32,7 @@ public interface HttpGuard {
      *     no API operation
      * @param table the table that the request is about; empty if there is none
      */
-    record Wanted(RequiredPermission need, String action, Optional<String> table) {}
+    record RequestedAction(RequiredPermission need, String action, Optional<String> table) {}
 
     /**
      * The authorization decision for a request.
@@ -58,5 +58,5 @@ public interface HttpGuard {
      * @param request the request, whose body must not be read. The caller's address is in its attribute
      *     {@code remoteAddress}
      */
-    Verdict judge(HttpRequest request, Wanted wanted);
+    Verdict judge(HttpRequest request, RequestedAction wanted);
 }

@@ -4,9 +4,9 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestRecorder;
+import io.aitta.api.http.HttpGuard.RequestedAction;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.api.http.HttpGuard.Verdict;
-import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.FileDescriptorLimit;
@@ -201,7 +201,7 @@ public final class HttpServer {
         return request.method().value() + " " + withoutKey(request.getUri().path());
     }
 
-    private static String action(Wanted wanted) {
+    private static String action(RequestedAction wanted) {
         return "http " + withoutKey(wanted.action());
     }
 
@@ -210,14 +210,14 @@ public final class HttpServer {
         return path.replaceFirst("/keys/.+", "/keys/...");
     }
 
-    private static Verdict verdict(HttpRequest request, Wanted wanted, HttpGuard guard) {
+    private static Verdict verdict(HttpRequest request, RequestedAction wanted, HttpGuard guard) {
         var verdict = guard.judge(request, wanted);
         return verdict.rejection().isPresent() || !SAME_ORIGIN_ONLY.contains(wanted.need())
                 ? verdict
                 : new Verdict(verdict.who(), fromAnotherSite(request));
     }
 
-    private static Wanted wanted(HttpRequest request, ApiServer api) {
+    private static RequestedAction wanted(HttpRequest request, ApiServer api) {
         if (ApiServer.isForApi(request)) {
             return api.wanted(request);
         }
@@ -227,7 +227,7 @@ public final class HttpServer {
         boolean isOpen = OPEN.contains(path) || path.startsWith(OPEN_BELOW);
         RequiredPermission need =
                 !isRead ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
-        return new Wanted(need, path, Optional.empty());
+        return new RequestedAction(need, path, Optional.empty());
     }
 
     /**

@@ -30,11 +30,11 @@ public record LoopbackGuard(List<String> ownHosts, boolean everyone) implements 
     }
 
     @Override
-    public Verdict judge(HttpRequest request, Wanted wanted) {
+    public Verdict judge(HttpRequest request, RequestedAction wanted) {
         return new Verdict(ANYONE, rejection(request, wanted));
     }
 
-    private Optional<ApiException> rejection(HttpRequest request, Wanted wanted) {
+    private Optional<ApiException> rejection(HttpRequest request, RequestedAction wanted) {
         if (wanted.need() == RequiredPermission.NOTHING) {
             return Optional.empty();
         }

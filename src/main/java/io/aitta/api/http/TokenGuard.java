@@ -54,7 +54,7 @@ public final class TokenGuard implements HttpGuard {
     }
 
     @Override
-    public Verdict judge(HttpRequest request, Wanted wanted) {
+    public Verdict judge(HttpRequest request, RequestedAction wanted) {
         if (wanted.need() == RequiredPermission.NOTHING
                 || wanted.need() == RequiredPermission.READ
                         && loopbackGuard
@@ -74,7 +74,7 @@ public final class TokenGuard implements HttpGuard {
         }
     }
 
-    private static void require(Principal caller, Wanted wanted) {
+    private static void require(Principal caller, RequestedAction wanted) {
         if (wanted.need() == RequiredPermission.READ_AS_ADMIN || wanted.need() == RequiredPermission.CHANGE) {
             caller.requireEverywhere(Role.ADMIN);
         } else if (wanted.need() == RequiredPermission.WRITE_DATA) {

@@ -81,7 +81,7 @@ public final class Waiter implements Plan {
                 .partitions()
                 .await(
                         fragment.write(false),
-                        () -> DividedRead.ofFirstLook(fragment.request, fragment.table.slots()),
+                        () -> DividedRead.ofPrecheck(fragment.request, fragment.table.slots()),
                         request.services.deadline(),
                         response::complete);
         request.client.waiter = this;

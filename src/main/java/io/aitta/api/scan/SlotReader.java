@@ -132,8 +132,8 @@ public final class SlotReader {
         var query = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 1, false);
         return partitions
                 .changes(table.id(partition), query, freshness.in(table).of(partition), deadlineNanos)
-                .thenApply(
-                        reply -> isServed(reply) && reply instanceof ChangesReply.Kept kept && kept.index() == index);
+                .thenApply(reply ->
+                        isServed(reply) && reply instanceof ChangesReply.RetainedRange kept && kept.index() == index);
     }
 
     /**

@@ -94,7 +94,7 @@ final class WatchLocator {
     }
 
     @SuppressWarnings("CollectionUndefinedEquality") // The futures are compared by identity.
-    private CompletableFuture<Response.Kept> where(int partition) {
+    private CompletableFuture<Response.RetainedRange> where(int partition) {
         var response = new CompletableFuture<Response>();
         pending.add(response);
         var asked = changes.where(id(partition), response::complete);
@@ -106,7 +106,7 @@ final class WatchLocator {
                     if (reply instanceof Response.Rejected rejected) {
                         throw error(rejected.rejection());
                     }
-                    return (Response.Kept) reply;
+                    return (Response.RetainedRange) reply;
                 });
     }
 

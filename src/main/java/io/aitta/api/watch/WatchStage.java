@@ -84,7 +84,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         /** The position up to which changes were sent, or were queued as responses. */
         WatchPosition position;
         /** The pending request to the partition; null if there is none. */
-        ChangeAccess.@Nullable Asked pending;
+        ChangeAccess.@Nullable Cancellable pending;
         /** The number of the last request. Responses to earlier ones are ignored. */
         int request;
         /** Changes that have arrived and wait to be sent; null if there are none. */
@@ -216,7 +216,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 failStage(WatchToken.expiredByRecovery());
             } else if (arrival.reply() instanceof Response.Rejected rejected) {
                 failStage(locator.error(rejected.rejection()));
-            } else if (arrival.reply() instanceof Response.Kept) {
+            } else if (arrival.reply() instanceof Response.RetainedRange) {
                 whenLocated(locator.retained(positions()), this::failAsExpired);
                 watches.forEach(this::withdraw);
                 watches.clear();

@@ -59,7 +59,7 @@ public final class ReadGate {
      * @param index no value that was read is newer than the log entry at this index
      * @param strong whether the leader lease was valid during the read
      */
-    public record Reading(List<GetOutcome> outcomes, long index, boolean strong) {}
+    public record Result(List<GetOutcome> outcomes, long index, boolean strong) {}
 
     /**
      * After corruption was found on this node, reads wait this long for another replica to become primary. A primary
@@ -159,7 +159,7 @@ public final class ReadGate {
      * @throws RowReader.NotCached if the read would wait for the disk. The caller then sends the read to the replica's
      *     actor, which loads its rows
      */
-    public Optional<Reading> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
+    public Optional<Result> readUnlessBusy(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
         try {
             return coldReads
                     .withoutWaiting(() -> readOnThisThread(gets, level, acceptsPart))
@@ -190,7 +190,7 @@ public final class ReadGate {
         return query instanceof Query.Count count && ReadLocks.holdsBack(locked, count.selection(), level);
     }
 
-    private Optional<Reading> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
+    private Optional<Result> readOnThisThread(List<GetOperation> gets, ReadLevel level, boolean acceptsPart) {
         if (Iterables.all(gets, Queries::needsOnlyValue)) {
             return read(gets, level);
         }
@@ -210,7 +210,7 @@ public final class ReadGate {
      * @throws io.aitta.kv.space.WrongPartition if this replica does not own all of the keys
      * @throws KeyLocked if the read must wait for the release of a lock
      */
-    public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
+    public Optional<Result> read(List<GetOperation> gets, ReadLevel level) {
         return readChecked(level, permission -> readApplied(gets, level, permission), unused -> {});
     }
 
@@ -219,13 +219,13 @@ public final class ReadGate {
      * their results are large. Otherwise a pipeline of ZCOUNT commands would keep other clients waiting, and a pipeline
      * of XRANGE commands would fill the heap.
      */
-    public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
+    public Optional<Result> readFirst(List<GetOperation> gets, ReadLevel level) {
         return Iterables.all(gets, Queries::needsOnlyValue)
                 ? read(gets, level)
                 : readChecked(level, permission -> readForOneTimeSlice(gets, level, permission), unused -> {});
     }
 
-    private Reading readForOneTimeSlice(List<GetOperation> gets, ReadLevel level, Permission permission) {
+    private Result readForOneTimeSlice(List<GetOperation> gets, ReadLevel level, Permission permission) {
         long begun = clock.nanos();
         var outcomes = new ArrayList<GetOutcome>();
         long bytes = 0;
@@ -246,7 +246,7 @@ public final class ReadGate {
         } while (outcomes.size() < gets.size()
                 && bytes < SizeLimits.FIELDS_READ
                 && clock.nanos() - begun < TIME_SLICE_NANOS);
-        return new Reading(outcomes, progress.newestIndex(), permission.isLease);
+        return new Result(outcomes, progress.newestIndex(), permission.isLease);
     }
 
     /**
@@ -422,12 +422,12 @@ public final class ReadGate {
         return now != null && now.membership().contains(self);
     }
 
-    private Reading readApplied(List<GetOperation> gets, ReadLevel level, Permission permission) {
+    private Result readApplied(List<GetOperation> gets, ReadLevel level, Permission permission) {
         if (gets.size() != 1 || !gets.get(0).hasSince()) {
             return readWatched(gets, level, permission, clock.millis());
         }
         var response = WatermarkCheck.serve(gets.get(0).getSince(), strongReads(permission), removals);
-        return new Reading(
+        return new Result(
                 List.of(GetOutcome.newBuilder().setSince(response).build()),
                 progress.newestIndex(),
                 permission.isLease);
@@ -467,14 +467,14 @@ public final class ReadGate {
     /**
      * A replica's thread runs Redis commands one at a time, so that the RequestWatch can identify a command that hangs.
      */
-    private Reading readWatched(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
+    private Result readWatched(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         if (gets.size() != 1 || !gets.get(0).hasRedis()) {
             return readFromStore(gets, level, permission, nowMillis);
         }
         if (!watch.tryBegin(gets.get(0).getRedis())) {
             var rejected = GetOutcome.newBuilder()
                     .setRedis(Replies.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED));
-            return new Reading(List.of(rejected.build()), progress.newestIndex(), permission.isLease);
+            return new Result(List.of(rejected.build()), progress.newestIndex(), permission.isLease);
         }
         try {
             return readFromStore(gets, level, permission, nowMillis);
@@ -483,9 +483,9 @@ public final class ReadGate {
         }
     }
 
-    private Reading readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
+    private Result readFromStore(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
         var outcomes = locks.get(gets, level, nowMillis, permission::recheck);
         readsServed.add(outcomes.size());
-        return new Reading(outcomes, progress.newestIndex(), permission.isLease);
+        return new Result(outcomes, progress.newestIndex(), permission.isLease);
     }
 }

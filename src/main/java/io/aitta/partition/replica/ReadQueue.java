@@ -243,7 +243,7 @@ final class ReadQueue {
             return rejectingFailures(read, () -> local.callStore(() -> startBulk(read, level)));
         }
         try {
-            Supplier<Optional<ReadGate.Reading>> fromCaches =
+            Supplier<Optional<ReadGate.Result>> fromCaches =
                     () -> coldReads.withoutWaiting(() -> local.reads().readFirst(keys.gets(), level));
             return rejectingFailures(read, () -> sendIfPresent(read, local.callStore(fromCaches)));
         } catch (RowReader.NotCached cold) {
@@ -303,7 +303,7 @@ final class ReadQueue {
         });
     }
 
-    private Optional<ReadGate.Reading> readUnlessLocked(Query.Keys keys, ReadLevel level) {
+    private Optional<ReadGate.Result> readUnlessLocked(Query.Keys keys, ReadLevel level) {
         try {
             return local.reads().readFirst(keys.gets(), level);
         } catch (KeyLocked locked) {
@@ -311,7 +311,7 @@ final class ReadQueue {
         }
     }
 
-    private static boolean sendIfPresent(Replica.Read read, Optional<ReadGate.Reading> found) {
+    private static boolean sendIfPresent(Replica.Read read, Optional<ReadGate.Result> found) {
         found.ifPresent(values -> send(read, values));
         return found.isPresent();
     }
@@ -364,7 +364,7 @@ final class ReadQueue {
         read.replyTo().tell(new Replica.ReadResult(read.correlation(), freshIndex, reply));
     }
 
-    private static void send(Replica.Read read, ReadGate.Reading reading) {
+    private static void send(Replica.Read read, ReadGate.Result reading) {
         read.replyTo()
                 .tell(new Replica.ReadValues(
                         read.correlation(), reading.index(), reading.strong(), List.copyOf(reading.outcomes())));

@@ -46,15 +46,18 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
         }
     }
 
-    /** Reads a command's keys in several partitions without the coordinator, so that an idle worker takes no turn. */
+    /**
+     * Checks whether a command's keys are all empty, without the coordinator. So a client that blocks on empty queues
+     * takes no locks.
+     */
     @FunctionalInterface
-    interface FirstLook {
+    interface Precheck {
         /** Completes by the command's deadline, with true only if an attempt would have found nothing. Never fails. */
         CompletionStage<Boolean> findsNothing();
     }
 
     private final TableLanes table;
-    private final FirstLook firstLook;
+    private final Precheck precheck;
     private final Write command;
     private final Consumer<WriteReply> observer;
     private final QueuedWait inPartition;
@@ -76,8 +79,8 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     private final Map<Integer, QueuedWait> registrations = new HashMap<>(0);
 
     BlockedCommand(
-            TableLanes table, Write command, long deadlineNanos, FirstLook firstLook, Consumer<WriteReply> observer) {
-        this.firstLook = firstLook;
+            TableLanes table, Write command, long deadlineNanos, Precheck precheck, Consumer<WriteReply> observer) {
+        this.precheck = precheck;
         this.table = table;
         this.command = command;
         this.deadlineNanos = deadlineNanos;
@@ -91,7 +94,8 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
 
     private void onReplyOfPartition(WriteReply reply) {
         boolean spansPartitions = reply instanceof Rejection rejection && rejection.reason() == ErrorReason.CROSS_SLOT
-                // BLMOVE meets the partition of its destination only when it is served.
+                // BLMOVE touches its destination only when it is served, so it may be found misrouted after it has
+                // blocked.
                 || reply instanceof WriteReply.Done done && done.isMisrouted();
         if (spansPartitions && table.hasCoordinator()) {
             change(this::beginSpanning);
@@ -186,10 +190,9 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     // ---- the actions of a command that spans partitions ---------------------------------------------------------
 
     @Override
-    public void look() {
-        table.later(() -> firstLook
-                .findsNothing()
-                .thenAccept(isEmpty -> change(() -> spanning().onLook(isEmpty))));
+    public void precheck() {
+        table.later(() -> precheck.findsNothing()
+                .thenAccept(isEmpty -> change(() -> spanning().onPrecheck(isEmpty))));
     }
 
     @Override
@@ -226,7 +229,7 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
         requireNonNull(registrations.get(position)).abandon(table.node.clock.nanos() + STAND_IN_NANOS, table);
     }
 
-    /** The report may fail, because a reservation also ends by itself. */
+    /** The response is ignored: if the report is lost, the primary's reservation of the element times out. */
     @Override
     public void reportUsed(int position) {
         var standIn = standIns.get(position);

@@ -262,7 +262,7 @@ final class Lane {
      */
     private void onConditionalRejected(LaneBatch batch, int position) {
         if (batch.state() instanceof State.Unwritten) {
-            requeueBatchesFrom(position, WriteDelay.OUT_OF_TURN);
+            requeueBatchesFrom(position, WriteDelay.OUT_OF_ORDER);
         }
     }
 
@@ -300,7 +300,7 @@ final class Lane {
             pauseIfNeeded(wasLate ? WriteDelay.ATTEMPT_LATE : WriteDelay.STILL_IN_DOUBT);
         } else if (delay == null) {
             oldest.writes.forEach(write -> open.complete(write, rejection));
-            requeueBatchesFrom(0, WriteDelay.OUT_OF_TURN);
+            requeueBatchesFrom(0, WriteDelay.OUT_OF_ORDER);
         } else {
             requeueBatchesFrom(0, delay);
         }
@@ -350,7 +350,7 @@ final class Lane {
             }
         }
         if (replies.size() < batch.writes.size() || !setAside.isEmpty() || !misrouted.isEmpty()) {
-            requeueBatchesFrom(0, WriteDelay.OUT_OF_TURN);
+            requeueBatchesFrom(0, WriteDelay.OUT_OF_ORDER);
         }
         // Within a connection, misrouted writes precede the writes that were set aside, which precede the writes that
         // the primary did not take. Each write is put at the front of the queue, so the last write goes in first.
@@ -396,7 +396,7 @@ final class Lane {
      * deadline.
      */
     private void yieldToOtherCalls(QueuedWrite.Call call) {
-        if (call.policy.takesTurns() && queue.beginsWith(call)) {
+        if (call.policy.yieldsAfterFullEntry() && queue.beginsWith(call)) {
             call.hasFilledEntry = true;
             long now = table.node.clock.nanos();
             for (var write : queue.removeAll(queued -> queued.call == call)) {

@@ -100,7 +100,8 @@ final class LaneWindow implements Iterable<LaneBatch> {
             return null;
         }
         var last = batches.get(batches.size() - 1);
-        // Batches that were dissolved have used up sequence numbers, so a conditional batch would then leave a gap.
+        // A conditional batch must have the sequence number after that of the last batch. That is impossible if a later
+        // batch was removed from the window, because its number is never used again.
         boolean mayOverlap = last.mayBeFollowed
                 && last.sequence == lastSequence
                 && last.isInFlight()

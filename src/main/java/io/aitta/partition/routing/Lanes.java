@@ -128,8 +128,8 @@ final class Lanes {
     }
 
     /** See {@link io.aitta.partition.replica.requests.PartitionAccess#await}. */
-    Wait await(Write write, long deadlineNanos, BlockedCommand.FirstLook look, Consumer<WriteReply> observer) {
-        var command = new BlockedCommand(tableOf(write), write, deadlineNanos, look, observer);
+    Wait await(Write write, long deadlineNanos, BlockedCommand.Precheck precheck, Consumer<WriteReply> observer) {
+        var command = new BlockedCommand(tableOf(write), write, deadlineNanos, precheck, observer);
         command.start();
         return command;
     }

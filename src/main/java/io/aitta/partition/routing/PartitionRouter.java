@@ -167,21 +167,22 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public Wait await(
             Write command,
-            Supplier<@Nullable DividedRead> firstLook,
+            Supplier<@Nullable DividedRead> precheck,
             long deadlineNanos,
             Consumer<WriteReply> observer) {
         return lanes.await(
                 command,
                 deadlineNanos,
-                () -> findsNothing(command.partition(), firstLook.get(), deadlineNanos),
+                () -> findsNothing(command.partition(), precheck.get(), deadlineNanos),
                 observer);
     }
 
-    /** See {@link BlockedCommand.FirstLook}. */
-    private CompletionStage<Boolean> findsNothing(PartitionId table, @Nullable DividedRead look, long deadlineNanos) {
-        return look == null
+    /** See {@link BlockedCommand.Precheck}. */
+    private CompletionStage<Boolean> findsNothing(
+            PartitionId table, @Nullable DividedRead precheck, long deadlineNanos) {
+        return precheck == null
                 ? CompletableFuture.completedFuture(false)
-                : readAcross(table, List.of(look), deadlineNanos)
+                : readAcross(table, List.of(precheck), deadlineNanos)
                         .thenApply(reply -> reply instanceof SpanningReply.Served served
                                 && !served.outcomes().isEmpty());
     }

@@ -232,7 +232,7 @@ final class QueuedWait extends QueuedWrite {
                 : Operations.with(write.operation(), Operation.newBuilder().setWait(wait));
     }
 
-    /** The coordinator has no waiters. */
+    /** A waiter never goes to the coordinator, which cannot keep blocked commands. */
     @Override
     boolean mayBeCoordinated() {
         return false;

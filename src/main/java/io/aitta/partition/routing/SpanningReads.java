@@ -34,7 +34,10 @@ import org.slf4j.LoggerFactory;
 final class SpanningReads {
     private static final Logger LOG = LoggerFactory.getLogger(SpanningReads.class);
 
-    /** They take 3 MB. Forgetting them all, with those of dropped tables, costs one more round for each partition. */
+    /**
+     * This many watermarks take 3 MB. At the limit all are dropped, including those of deleted tables. The next read of
+     * each partition then needs one more pass.
+     */
     private static final int MAX_WATERMARKS = 16_384;
 
     private static final Comparator<Watermark> AGE =
@@ -132,7 +135,8 @@ final class SpanningReads {
 
             if (reader.isDone()) {
                 var outcomes = reader.finish(partitions.nowMillis());
-                // A primary on this node may lack the very memory that this read holds, so a retry would fail again.
+                // On OVERLOADED, fall back to an ordinary read instead of reporting the rejection. A primary on this
+                // node may need the memory that this read holds, so the same read would fail again.
                 complete(
                         outcomes.isEmpty()
                                         && response.reply instanceof Rejection rejection

@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 final class SpanningWait {
     /** What a wait does to its surroundings. No method may call back into the wait before it has returned. */
     interface Actions {
-        /** Reads whether an attempt would find nothing, and later calls {@link #onLook}. */
-        void look();
+        /** Reads whether an attempt would find nothing, and later calls {@link #onPrecheck}. */
+        void precheck();
 
         /** Sends the command to the coordinator, and later calls {@link #onAttempt}. */
         void attempt();
@@ -52,7 +52,7 @@ final class SpanningWait {
     }
 
     private enum State {
-        /** The first look or an attempt is in progress. */
+        /** The precheck or an attempt is in progress. */
         ATTEMPTING,
         /** The last attempt has found nothing, and no wake-up has arrived since it began. */
         WAITING,
@@ -107,7 +107,7 @@ final class SpanningWait {
         if (hasBlocked) {
             actions.attempt();
         } else {
-            actions.look();
+            actions.precheck();
         }
     }
 
@@ -127,9 +127,10 @@ final class SpanningWait {
 
     // ---- events from the partitions and the coordinator ---------------------------------------------------------
 
-    /** A look that has found nothing replaces the first attempt. */
-    void onLook(boolean hasFoundNothing) {
-        Invariant.check(state == State.ATTEMPTING && !hasBlocked, "a blocked command gets the result of a second look");
+    /** A precheck that has found nothing replaces the first attempt. */
+    void onPrecheck(boolean hasFoundNothing) {
+        Invariant.check(
+                state == State.ATTEMPTING && !hasBlocked, "a blocked command gets the result of a second precheck");
         if (hasFoundNothing || isAbandoned) {
             onNothingTaken(false);
         } else {

@@ -115,10 +115,10 @@ final class TableLanes {
         }
     }
 
-    /** Runs a step of one lane, and replaces the lane if the step fails. */
-    private void run(Lane lane, Consumer<Lane> step) {
+    /** Runs an action on one lane, and replaces the lane if the action fails. */
+    private void run(Lane lane, Consumer<Lane> action) {
         try {
-            step.accept(lane);
+            action.accept(lane);
         } catch (RuntimeException bug) {
             replace(lane, bug);
         }

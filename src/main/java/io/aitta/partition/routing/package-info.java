@@ -29,7 +29,7 @@
  *
  * <p><b>Redirects.</b> After a split, a partition rejects the keys that have left with {@code WRONG_PARTITION}, and the
  * node tries again: a write in its lane, a read with newer routes ({@code Routing.refresh}). A Redis connection adopts
- * new routes only when it has no steps queued, so that it reads its own writes.
+ * new routes only when it has no fragments queued, so that it reads its own writes.
  *
  * <p><b>The coordinator has a lane too.</b> It gets a write whose slots belong to several partitions, and a script that its
  * partition has rejected because of an undeclared key ({@code CrossingScripts} remembers such scripts). After a
@@ -91,7 +91,7 @@
  *
  * <ul>
  *   <li>How many writes form a log entry: {@code Lane}, {@code Pipelining}, {@code WaitingRequests}, {@code Evaluator}.
- *   <li>Whether a write waits out an outage, takes turns or gets overtime: its {@code WritePolicy}.
+ *   <li>Whether a write waits out an outage, yields to later calls or gets overtime: its {@code WritePolicy}.
  * </ul>
  */
 package io.aitta.partition.routing;

@@ -101,7 +101,8 @@ public final class PeerCodec {
                 .setFsyncMillis(heartbeat.fsyncMillis());
         heartbeat.reachable().forEach(node -> record.addReachable(node.value()));
         heartbeat.fault().ifPresent(fault -> {
-            // Release 0.3.0 sends STOPPING in this way too, and does not know REPLICA_STUCK.
+            // As in release 0.4.0, STOPPING and REPLICA_STUCK are sent as REJOINING, with a field that tells them
+            // apart.
             boolean isStopping = fault.kind() == Fault.Kind.STOPPING;
             var kind = isStopping || !fault.stuck().isEmpty() ? Fault.Kind.REJOINING : fault.kind();
             record.setFaultKind(kind.name()).setFaultMessage(fault.message()).setIsStopping(isStopping);

@@ -33,7 +33,7 @@ public interface ChangeAccess {
          * @param index the index up to which the responding replica has applied the log
          * @param slots the slots that the partition owned at that index
          */
-        record Kept(long oldestAfter, long index, SlotRange slots) implements Response {}
+        record RetainedRange(long oldestAfter, long index, SlotRange slots) implements Response {}
 
         /**
          * The request has failed. The reason is PARTITION_NOT_FOUND if the partition was removed; NO_QUORUM if, for a
@@ -45,7 +45,7 @@ public interface ChangeAccess {
 
     /** A request in progress. */
     @FunctionalInterface
-    interface Asked {
+    interface Cancellable {
         /** Cancels the request. The response may still come. Idempotent, cheap. */
         void withdraw();
     }
@@ -53,9 +53,9 @@ public interface ChangeAccess {
     /**
      * Asks for the range of log indexes whose changes the partition retains now.
      *
-     * @param then called once, by any thread, with {@link Response.Kept} or {@link Response.Rejected}; must not block
+     * @param then called once, by any thread, with {@link Response.RetainedRange} or {@link Response.Rejected}; must not block
      */
-    Asked where(PartitionId partition, Consumer<Response> then);
+    Cancellable where(PartitionId partition, Consumer<Response> then);
 
     /**
      * Asks for the changes that entries after an index made in a span. The response comes when there is such a change,
@@ -66,5 +66,5 @@ public interface ChangeAccess {
      * @param maxBytes approximate maximum size of the response; the changes of one entry are never split
      * @param then called once, by any thread, possibly before this method returns; must not block
      */
-    Asked changes(PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then);
+    Cancellable changes(PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then);
 }

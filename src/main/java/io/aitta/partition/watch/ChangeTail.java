@@ -83,7 +83,7 @@ final class ChangeTail {
         this.drop = drop;
     }
 
-    ChangeAccess.Asked ask(ChangeRequest request) {
+    ChangeAccess.Cancellable ask(ChangeRequest request) {
         run(() -> serve(request));
         return () -> run(() -> {
             waiters.remove(request);
@@ -165,9 +165,10 @@ final class ChangeTail {
                 .thenCompose(reply -> reply instanceof Rejection why
                         ? readStale(query, why)
                         : CompletableFuture.completedFuture(reply))
-                .thenCompose(reply -> reply instanceof ChangesReply.Kept && query.after() != Query.Changes.INDEX_ONLY
-                        ? readFromPrimary(query, reply)
-                        : CompletableFuture.completedFuture(reply))
+                .thenCompose(reply ->
+                        reply instanceof ChangesReply.RetainedRange && query.after() != Query.Changes.INDEX_ONLY
+                                ? readFromPrimary(query, reply)
+                                : CompletableFuture.completedFuture(reply))
                 .whenComplete((reply, failure) -> run(() -> {
                     if (failure != null) {
                         throw new IllegalStateException("a read has no response", failure);
@@ -251,8 +252,8 @@ final class ChangeTail {
     }
 
     private void onLookupResponse(ChangeRequest request, ChangesReply reply) {
-        if (reply instanceof ChangesReply.Kept kept) {
-            request.respond(new Response.Kept(kept.oldestAfter(), kept.index(), kept.slots()));
+        if (reply instanceof ChangesReply.RetainedRange kept) {
+            request.respond(new Response.RetainedRange(kept.oldestAfter(), kept.index(), kept.slots()));
             return;
         }
         var changes = ((ChangesReply.Page) reply).changes();
@@ -265,7 +266,7 @@ final class ChangeTail {
     }
 
     private static long indexOf(ChangesReply reply) {
-        return reply instanceof ChangesReply.Page page ? page.index() : ((ChangesReply.Kept) reply).index();
+        return reply instanceof ChangesReply.Page page ? page.index() : ((ChangesReply.RetainedRange) reply).index();
     }
 
     // ---- failures -----------------------------------------------------------------------------------------------

@@ -42,19 +42,20 @@ public final class ChangeTails implements ChangeAccess {
     }
 
     @Override
-    public Asked where(PartitionId partition, Consumer<Response> then) {
+    public Cancellable where(PartitionId partition, Consumer<Response> then) {
         return ask(partition, new ChangeRequest(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, then));
     }
 
     @Override
-    public Asked changes(PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then) {
+    public Cancellable changes(
+            PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then) {
         if (afterIndex < 0) {
             throw new IllegalArgumentException("a log index is at least 0, not " + afterIndex);
         }
         return ask(partition, new ChangeRequest(afterIndex, span, maxBytes, then));
     }
 
-    private Asked ask(PartitionId partition, ChangeRequest request) {
+    private Cancellable ask(PartitionId partition, ChangeRequest request) {
         return tails.computeIfAbsent(partition, newTail).ask(request);
     }
 }

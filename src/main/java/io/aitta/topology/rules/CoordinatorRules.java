@@ -14,10 +14,9 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Rules for the coordinators of tables. A table gets its coordinator in the epoch in which it has several partitions
- * and the cluster version enables transactions across them. So a node that knows of a split also knows where to send
- * the requests that span it. From then on, the coordinator is moved and repaired like any partition, and is dropped
- * with its table.
+ * Rules for the coordinators of tables. A table gets its coordinator in the epoch in which it first has several
+ * partitions. So a node that knows of a split also knows where to send the requests that span it. From then on, the
+ * coordinator is moved and repaired like any partition, and is dropped with its table.
  */
 final class CoordinatorRules {
     private CoordinatorRules() {}

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ApiServerTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static OpenHttpServer server;
-    private static volatile HttpGuard.Wanted wanted;
+    private static volatile HttpGuard.RequestedAction wanted;
     private static volatile long remainingMillis;
 
     @BeforeAll
@@ -205,11 +205,12 @@ class ApiServerTest {
     void theGuardGetsTheActionAndTheTable() {
         server.get("/aitta/v1/partitions?table=orders");
         assertThat(wanted)
-                .isEqualTo(new HttpGuard.Wanted(
+                .isEqualTo(new HttpGuard.RequestedAction(
                         HttpGuard.RequiredPermission.READ, "ListPartitions", Optional.of("orders")));
         server.post("/aitta/v1/nodes/n1/drain", "{}");
         assertThat(wanted)
-                .isEqualTo(new HttpGuard.Wanted(HttpGuard.RequiredPermission.CHANGE, "DrainNode", Optional.empty()));
+                .isEqualTo(new HttpGuard.RequestedAction(
+                        HttpGuard.RequiredPermission.CHANGE, "DrainNode", Optional.empty()));
     }
 
     @Test

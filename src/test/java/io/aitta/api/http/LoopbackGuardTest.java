@@ -3,8 +3,8 @@ package io.aitta.api.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.http.HttpGuard.RequestedAction;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
-import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.proto.v1.ErrorReason;
 import java.net.InetSocketAddress;
 import java.util.Optional;
@@ -65,7 +65,7 @@ class LoopbackGuardTest {
         return guard.judge(request, wanted(need)).rejection();
     }
 
-    private static Wanted wanted(RequiredPermission need) {
-        return new Wanted(need, "something", Optional.empty());
+    private static RequestedAction wanted(RequiredPermission need) {
+        return new RequestedAction(need, "something", Optional.empty());
     }
 }

@@ -3,8 +3,8 @@ package io.aitta.api.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.http.HttpGuard.RequestedAction;
 import io.aitta.api.http.HttpGuard.RequiredPermission;
-import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.security.TokenAuthorizer;
 import io.aitta.security.TokenFile;
 import io.aitta.security.Tokens;
@@ -126,7 +126,7 @@ class TokenGuardTest {
         if (authorization != null) {
             request = request.addHeader(RawHeader.create("Authorization", authorization));
         }
-        return guard.judge(request, new Wanted(need, "Something", Optional.ofNullable(table)))
+        return guard.judge(request, new RequestedAction(need, "Something", Optional.ofNullable(table)))
                 .rejection()
                 .map(TokenGuardTest::inShort);
     }

@@ -39,7 +39,7 @@ class BlockingTest extends RedisNodeFixture {
     /** Until then, a client of another node could still get ahead of it. */
     @Test
     @Tag("slow")
-    void aClientIsListedAsBlockedOnlyOnceItHasItsTurnAtThePrimary() {
+    void aClientIsListedAsBlockedOnlyOnceItIsQueuedAtThePrimary() {
         var busy = connect();
         busy.send("EVAL", "while true do end", "1", "q");
         Await.until("the script is sent", () -> ((String) client.call("CLIENT", "LIST")).contains("cmd=eval"));

@@ -102,7 +102,7 @@ class ReadGateTest {
     }
 
     @Test
-    void slowCommandsAreReadInTurnsButPlainValuesTogether() {
+    void slowCommandsAreReadInTimeSlicesButPlainValuesTogether() {
         var slow = new NodeClock(() -> now, () -> (now += 100) * 1_000_000);
         var store = new FakeStore();
         store.reach(1);

@@ -220,7 +220,7 @@ class ReplicaTest {
     }
 
     @Test
-    void aBatchThatWaitsForItsTurnIsNotPostponedByOtherPartitions() {
+    void aPacedBatchIsNotPostponedByOtherPartitions() {
         becomes(Statuses.primary(N1, 1));
         resources.pacer().setBacklog(1);
         resources.pacer().proposed(4 << 20, resources.clock().nanos());

@@ -132,7 +132,7 @@ final class ShellQueue {
         var slots = node.slots();
         var wait = process.router.await(
                 pop,
-                () -> DividedRead.ofFirstLook(request, slots),
+                () -> DividedRead.ofPrecheck(request, slots),
                 process.deadline(DEADLINE),
                 reply -> ended(number, reply));
         if (!isStopped && world.random.nextBoolean()) {

@@ -85,7 +85,7 @@ class SnapshotTransferTest implements LiveNode.Setup {
     }
 
     @Test
-    void snapshotTransfersTakeTurnsAndStayWithinTheBandwidth() {
+    void snapshotTransfersAlternateAndStayWithinTheBandwidth() {
         long begun = System.nanoTime();
         PARTITIONS.forEach(this::addLearner);
         var atOnce = new ArrayList<Long>();

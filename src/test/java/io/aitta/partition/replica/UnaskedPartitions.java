@@ -25,7 +25,7 @@ public abstract class UnaskedPartitions implements PartitionAccess {
     @Override
     public Wait await(
             PartitionAccess.Write command,
-            Supplier<DividedRead> firstLook,
+            Supplier<DividedRead> precheck,
             long deadlineNanos,
             Consumer<WriteReply> observer) {
         throw unexpected("waits");

@@ -120,7 +120,7 @@ class LaneInvariantsTest {
         lanes.await(
                 Write.toKeys(FIRST, 0, Commands.write("blpop", "k", 0)),
                 deadline(),
-                LaneNode.NO_LOOK,
+                LaneNode.NO_PRECHECK,
                 blocked::complete);
         var registration = sent.remove();
         var waiting =

@@ -105,7 +105,7 @@ final class LaneJobs {
             var current = node.lanes.await(
                     command,
                     node.deadline(),
-                    LaneNode.NO_LOOK,
+                    LaneNode.NO_PRECHECK,
                     reply -> world.within(2, () -> {
                         if (!isClosed[0] && !node.isDead()) {
                             isAnswered[0] = true;

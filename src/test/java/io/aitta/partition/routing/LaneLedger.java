@@ -67,7 +67,7 @@ final class LaneLedger {
         long deadlineNanos;
         int connection;
 
-        /** The deadline of a call with {@link #keepsTrying} after its last turn, or its last wait for a long load. */
+        /** The deadline of a call with {@link #keepsTrying} after it has last yielded, or after its last wait for a long load. */
         long renewedNanos;
 
         Call(String node, boolean keepsTrying, long nowNanos, long deadlineNanos) {
@@ -203,7 +203,7 @@ final class LaneLedger {
                 int connection = item.call.keepsTrying && world.hasSlowDisks ? -1 : item.call.connection;
                 var ofNode = newest.merge(List.of(item.call.node, connection, tag), item, LaneLedger::newer);
                 var ofCall = newest.merge(List.of(item.call, tag), item, LaneLedger::newer);
-                // A call that retries during an outage also takes turns with later calls.
+                // A call that retries during an outage also yields to later calls.
                 var first = item.call.keepsTrying ? ofCall : ofNode;
                 world.check(first == item, () -> first + " overtook " + item);
             }

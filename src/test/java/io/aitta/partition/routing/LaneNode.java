@@ -45,7 +45,7 @@ import java.util.function.Consumer;
 /** A node of a {@link LaneWorld}: its clients, its real lanes, its view of the topology, and its unreliable network. */
 final class LaneNode implements Placements {
     /** Leaves every blocking command to its first attempt. */
-    static final BlockedCommand.FirstLook NO_LOOK = () -> CompletableFuture.completedFuture(false);
+    static final BlockedCommand.Precheck NO_PRECHECK = () -> CompletableFuture.completedFuture(false);
 
     private static final List<ErrorReason> REJECTIONS = List.of(
             ErrorReason.NO_PRIMARY, ErrorReason.NO_QUORUM, ErrorReason.OVERLOADED, ErrorReason.DEADLINE_EXCEEDED);
@@ -178,7 +178,7 @@ final class LaneNode implements Placements {
         var item = world.ledger.add(call, Kind.WAIT, world.pick(LaneLedger.TAGS));
         world.trace(item::toString);
         var wait = lanes.await(
-                writeOf(item), call.deadlineNanos, NO_LOOK, reply -> world.ledger.responded(item, 1, reply));
+                writeOf(item), call.deadlineNanos, NO_PRECHECK, reply -> world.ledger.responded(item, 1, reply));
         Runnable cancel = () -> {
             if (!item.isCanceled) {
                 world.trace(() -> "cancel " + item);

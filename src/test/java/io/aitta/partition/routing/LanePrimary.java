@@ -262,7 +262,7 @@ final class LanePrimary {
         return new Evaluator.Request(stamp, operations, tags);
     }
 
-    /** A command with a short timeout does not wait for its turn. */
+    /** A command with a short timeout does not queue behind older waiters. */
     private static byte[] withShortTimeout(byte[] encoded) {
         var operation = decode(encoded).toBuilder();
         if (operation.hasWait()) {

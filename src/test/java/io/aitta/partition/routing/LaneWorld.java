@@ -37,7 +37,7 @@ final class LaneWorld {
     final Random random;
     final LaneBug planted;
 
-    /** Then waiters are often told to try again, and so lose their turn. */
+    /** Then waiters are often told to try again, and so lose their place. */
     final boolean hasTinyMailboxes;
 
     /** Then the partitions keep fewer sessions than there are lanes. */

@@ -312,12 +312,12 @@ final class SpanningWorld {
         }
 
         @Override
-        public void look() {
+        public void precheck() {
             after(random.nextInt(5), () -> {
                 boolean hasFailed = random.nextInt(4) == 0;
                 boolean isEmpty = keys.stream()
                         .allMatch(key -> partitions.get(key).store.list(key).isEmpty());
-                atNode(random.nextInt(5), () -> wait.onLook(isEmpty && !hasFailed));
+                atNode(random.nextInt(5), () -> wait.onPrecheck(isEmpty && !hasFailed));
             });
         }
 

@@ -92,10 +92,10 @@ class ChangeTailTest {
                         rejected -> assertThat(rejected.rejection().reason()).isEqualTo(reason)));
     }
 
-    private ChangeAccess.Response.Kept where(ChangeNode node) throws Exception {
+    private ChangeAccess.Response.RetainedRange where(ChangeNode node) throws Exception {
         var response = new CompletableFuture<ChangeAccess.Response>();
         node.access.where(P, response::complete);
-        return (ChangeAccess.Response.Kept) response.get(20, TimeUnit.SECONDS);
+        return (ChangeAccess.Response.RetainedRange) response.get(20, TimeUnit.SECONDS);
     }
 
     @Test
@@ -104,7 +104,7 @@ class ChangeTailTest {
         for (int i = 0; i < 50; i++) {
             store.set("k" + i, "v");
         }
-        assertThat(where(n1)).isEqualTo(new ChangeAccess.Response.Kept(0, 50, SlotRange.ALL));
+        assertThat(where(n1)).isEqualTo(new ChangeAccess.Response.RetainedRange(0, 50, SlotRange.ALL));
         var all = new Watcher(n1.access, P, 0, KeySpan.ALL);
         var half = new Watcher(n1.access, P, 25, KeySpan.ALL);
         var none = new Watcher(n1.access, P, 50, KeySpan.ALL);
@@ -162,7 +162,7 @@ class ChangeTailTest {
         }
         store.forgetUpTo(12);
         var late = new Watcher(n1.access, P, 11, KeySpan.ALL);
-        await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(12, 20, SlotRange.ALL)));
+        await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.RetainedRange(12, 20, SlotRange.ALL)));
         var inTime = new Watcher(n1.access, P, 12, KeySpan.ALL);
         await(() -> assertThat(inTime.indexes()).isEqualTo(upTo(20).subList(12, 20)));
     }

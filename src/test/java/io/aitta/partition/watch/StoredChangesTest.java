@@ -184,7 +184,8 @@ class StoredChangesTest {
         binlog.forgetUpTo(oldest);
         for (var node : List.of(here, elsewhere)) {
             var late = new Watcher(node.access, P, 0, KeySpan.ALL);
-            await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(oldest, 300, SlotRange.ALL)));
+            await(() -> assertThat(late.ended)
+                    .isEqualTo(new ChangeAccess.Response.RetainedRange(oldest, 300, SlotRange.ALL)));
             var rest = new Watcher(node.access, P, oldest, KeySpan.ALL);
             await(() -> assertThat(rest.after).isEqualTo(300));
         }

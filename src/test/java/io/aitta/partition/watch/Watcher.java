@@ -21,7 +21,7 @@ final class Watcher implements Consumer<ChangeAccess.Response> {
     private final ChangeAccess access;
     private final PartitionId partition;
     private final KeySpan span;
-    private volatile ChangeAccess.Asked asked;
+    private volatile ChangeAccess.Cancellable asked;
 
     Watcher(ChangeAccess access, PartitionId partition, long after, KeySpan span) {
         this.access = access;

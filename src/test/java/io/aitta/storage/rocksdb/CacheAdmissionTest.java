@@ -13,7 +13,7 @@ class CacheAdmissionTest {
 
     /** About eight pairs of these rows share a slot. */
     @Test
-    void allRowsThatAreReadInTurnAreAdmitted() {
+    void allRowsThatAreReadRoundRobinAreAdmitted() {
         var admission = new CacheAdmission(DEFAULT_BYTES);
         var missing = new ArrayList<>(
                 new Random(1).ints(1_000).mapToObj(CacheAdmissionTest::row).toList());

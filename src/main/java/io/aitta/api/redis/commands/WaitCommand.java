@@ -122,8 +122,8 @@ public final class WaitCommand {
                 .filter(i -> targets[i] == UNKNOWN)
                 .mapToObj(
                         i -> access.changes(partitions.get(i), indexOnly, ReadLevel.STRONG, request.services.deadline())
-                                .thenAccept(reply ->
-                                        targets[i] = reply instanceof ChangesReply.Kept kept ? kept.index() : UNKNOWN)
+                                .thenAccept(reply -> targets[i] =
+                                        reply instanceof ChangesReply.RetainedRange kept ? kept.index() : UNKNOWN)
                                 .toCompletableFuture())
                 .toArray(CompletableFuture[]::new));
     }

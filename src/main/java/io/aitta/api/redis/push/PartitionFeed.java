@@ -55,7 +55,7 @@ final class PartitionFeed {
     private volatile boolean isClosed;
 
     @GuardedBy("this")
-    private ChangeAccess.Asked pending = () -> {};
+    private ChangeAccess.Cancellable pending = () -> {};
 
     /**
      * The callbacks run one at a time, and possibly once after {@link #close}.
@@ -106,7 +106,7 @@ final class PartitionFeed {
         long sentNanos = System.nanoTime();
         var query = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);
         askPrimary(query, sentNanos + node.deadline().toNanos(), reply -> {
-            if (reply instanceof ChangesReply.Kept kept) {
+            if (reply instanceof ChangesReply.RetainedRange kept) {
                 currentAtNanos = sentNanos;
                 onPositioned.accept(kept.slots());
                 onChanges.accept(new Changes(List.of(), kept.index()));
@@ -144,7 +144,7 @@ final class PartitionFeed {
                     currentAtNanos = sentNanos;
                 }
                 startAfter(page.changes().lookedAtTo());
-            } else if (reply instanceof ChangesReply.Kept) {
+            } else if (reply instanceof ChangesReply.RetainedRange) {
                 onGap.run();
             } else {
                 Invariant.checkKind(reply, reply instanceof Rejection);
@@ -163,7 +163,7 @@ final class PartitionFeed {
         if (response instanceof Response.Changed changed) {
             onChanges.accept(changed.changes());
             startAfter(changed.changes().lookedAtTo());
-        } else if (response instanceof Response.Kept) {
+        } else if (response instanceof Response.RetainedRange) {
             onGap.run();
         } else {
             Invariant.checkKind(response, response instanceof Response.Rejected);

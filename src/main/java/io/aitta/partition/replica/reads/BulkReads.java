@@ -350,7 +350,7 @@ public final class BulkReads implements BulkReader {
         }
         long keptAfter = replica.changes().keptAfter();
         var now = replica.store().applyState();
-        return new ChangesReply.Kept(
+        return new ChangesReply.RetainedRange(
                 Math.min(keptAfter, now.getAppliedIndex()), now.getAppliedIndex(), SlotRanges.of(now));
     }
 }

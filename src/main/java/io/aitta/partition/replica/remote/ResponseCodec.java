@@ -131,7 +131,7 @@ final class ResponseCodec {
                     .setTerm(page.term())
                     .setTimestampMillis(page.timestampMillis())
                     .setSlots(SlotRanges.encode(page.slots()));
-        } else if (reply instanceof ChangesReply.Kept kept) {
+        } else if (reply instanceof ChangesReply.RetainedRange kept) {
             return result.setKeptAfter(kept.oldestAfter())
                     .setIndex(kept.index())
                     .setSlots(SlotRanges.encode(kept.slots()));
@@ -177,7 +177,7 @@ final class ResponseCodec {
                         result.getLocked());
             case SEARCH -> new SearchReply.Answered(result.getSearch());
             case RUN -> new RunReply.Read(result.getRun());
-            case KEPT_AFTER -> new ChangesReply.Kept(result.getKeptAfter(), index, slots);
+            case KEPT_AFTER -> new ChangesReply.RetainedRange(result.getKeptAfter(), index, slots);
             case ESTIMATE ->
                 new CountReply.Counted(
                         new ReplicaStore.Estimate(

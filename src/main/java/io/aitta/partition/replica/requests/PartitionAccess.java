@@ -98,7 +98,7 @@ public interface PartitionAccess {
          * Whether the call lets later calls go first after each log entry that it fills. The timeout of its remaining
          * writes then starts again.
          */
-        public boolean takesTurns() {
+        public boolean yieldsAfterFullEntry() {
             return this == KEEP_TRYING;
         }
 
@@ -359,7 +359,7 @@ public interface PartitionAccess {
      *
      * @param deadlineNanos on the clock of {@link System#nanoTime()}. The responses come shortly after the deadline at
      *     the latest, unless the policy {@linkplain WritePolicy#getsOvertime grants overtime} or
-     *     {@linkplain WritePolicy#takesTurns renews the timeout}
+     *     {@linkplain WritePolicy#yieldsAfterFullEntry renews the timeout}
      * @param observer receives the responses in any order, on any thread, possibly before this method returns; must not
      *     block
      */
@@ -419,15 +419,12 @@ public interface PartitionAccess {
      * until a write serves it or it is canceled. The wait survives any outage. If the response is an unknown outcome,
      * and a pop later turns out to have taken elements, they are put back.
      *
-     * @param firstLook see {@link DividedRead#ofFirstLook}. Only called if the keys are in several partitions
+     * @param precheck see {@link DividedRead#ofPrecheck}. Only called if the keys are in several partitions
      * @param deadlineNanos the deadline for sending the command's first attempt; it does not limit the wait
      * @param observer called once, by any thread; must not block
      */
     Wait await(
-            Write command,
-            Supplier<@Nullable DividedRead> firstLook,
-            long deadlineNanos,
-            Consumer<WriteReply> observer);
+            Write command, Supplier<@Nullable DividedRead> precheck, long deadlineNanos, Consumer<WriteReply> observer);
 
     /**
      * Reads values or runs read-only Redis commands in one partition. Each get sees a single point in time. Plain
@@ -566,7 +563,7 @@ public interface PartitionAccess {
          * The response if the requested changes are no longer retained, or to {@link Query.Changes#INDEX_ONLY}: the
          * replica has the changes after {@code oldestAfter}, up to {@code index}.
          */
-        record Kept(long oldestAfter, long index, SlotRange slots) implements ChangesReply {}
+        record RetainedRange(long oldestAfter, long index, SlotRange slots) implements ChangesReply {}
     }
 
     /** Reads changes from a replica's binlog, for watches and incremental backups. */

@@ -142,7 +142,7 @@ class RequestTransportTest {
                 new ScanReply.Page(new ReplicaStore.Page(rows, utf8("")), "n2/7", 6, 7, 8, new SlotRange(64, 127)),
                 new ScanReply.Page(new ReplicaStore.Page(List.of(), null), "", 6, 7, 8, SlotRange.ALL),
                 new ChangesReply.Page(new ChangeLog.Changes(List.of(changed), 5), 6, 7, 8, new SlotRange(64, 127)),
-                new ChangesReply.Kept(0, 2, SlotRange.ALL),
+                new ChangesReply.RetainedRange(0, 2, SlotRange.ALL),
                 new CountReply.Counted(new ReplicaStore.Estimate(1, 2, 4, 5, true), 3))) {
             returns(new Replica.ReadResult(1, 2, reply));
         }

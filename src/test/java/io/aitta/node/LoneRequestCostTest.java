@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
 import io.aitta.testkit.AittaExtension;
+import io.aitta.testkit.TestNode;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -40,7 +41,8 @@ class LoneRequestCostTest {
     private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
     /** The threads on the path of a request. The others wake up by the clock, so more often for a slow request. */
-    private static final Pattern PATH = Pattern.compile("clients-redis|replica-dispatcher|journal-writer|aitta-peer-");
+    private static final Pattern PATH =
+            Pattern.compile("clients-redis|replica-dispatcher|journal-writer|aitta-peer-|aitta-data-");
 
     /**
      * @param handoffs how often a thread has parked until another thread had work for it
@@ -53,7 +55,6 @@ class LoneRequestCostTest {
         }
 
         void assertWithin(Cost limit) {
-
             assertThat(handoffs).as("handoffs in %s", this).isLessThanOrEqualTo(limit.handoffs);
             assertThat(ioCalls).as("I/O calls in %s", this).isLessThanOrEqualTo(limit.ioCalls);
             // The lower bound shows that the right threads were counted.
@@ -85,6 +86,20 @@ class LoneRequestCostTest {
         void aWriteAtThePrimary() throws Exception {
             costOf(aitta.primaryOf("default", "key").redisAddress(), SET, "+OK\r\n")
                     .assertWithin(new Cost(13, 32, 90_000));
+        }
+
+        /** An event loop waits in its selector, so its wake-ups count as I/O calls. A read without handoffs has met no actor. */
+        @Test
+        void aForwardedWriteAndRead() throws Exception {
+            var primary = aitta.primaryOf("default", "key").redisAddress();
+            var other = aitta.nodes().stream()
+                    .map(TestNode::redisAddress)
+                    .filter(address -> !address.equals(primary))
+                    .findFirst()
+                    .orElseThrow();
+
+            costOf(other, SET, "+OK\r\n").assertWithin(new Cost(8, 52, 105_000));
+            costOf(other, GET, "$100\r\n" + VALUE + "\r\n").assertWithin(new Cost(0, 16, 18_000));
         }
     }
 

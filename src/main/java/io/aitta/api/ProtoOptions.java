@@ -8,7 +8,7 @@ import com.google.protobuf.ExtensionLite;
 
 /**
  * Reads the custom options of .proto files with Protobuf 3 or 4, since an application that embeds a node may have either.
- * A direct call with a generated extension compiles to an overload that Protobuf 4 lacks.
+ * A direct call with a generated extension compiles to an overload that some releases of Protobuf 4 lack.
  */
 public final class ProtoOptions {
     private ProtoOptions() {}

@@ -215,6 +215,19 @@ class LayersTest {
                 .check(aitta);
     }
 
+    /** The overloads for generated extensions are missing in Protobuf 4.31, for one. No application embeds the command line. */
+    @Test
+    void aNodeReadsProtobufExtensionsOnlyThroughProtoOptions() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackage("io.aitta.cli..")
+                .and()
+                .doNotHaveSimpleName("ProtoOptions")
+                .should()
+                .callMethodWhere(JavaCall.Predicates.target(nameMatching("(get|has)Extension(Count)?")))
+                .check(aitta);
+    }
+
     @Test
     void raftDoesNotUseProtobuf() {
         noClasses()

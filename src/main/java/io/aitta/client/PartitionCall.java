@@ -2,7 +2,6 @@ package io.aitta.client;
 
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.ReadPartitionRequest;
-import io.aitta.transfer.redis.RedisExporter.Listener;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;

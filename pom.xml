@@ -46,6 +46,7 @@
 
     <scala.binary.version>2.13</scala.binary.version>
     <scala.version>2.13.18</scala.version>
+    <!-- 1.7.1 limits frames (see TcpFraming), but its BOM, pekko-persistence-typed and other modules could not be resolved. -->
     <pekko.version>1.7.0</pekko.version>
     <!-- 1.4 fixes published advisories, but its BOM and its spray-json module, which Pekko Management needs, could not be resolved. -->
     <pekko.http.version>1.4.2</pekko.http.version>
@@ -281,15 +282,6 @@
     <!-- tools/seed-search runs the simulators without Maven. -->
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.apache.pekko</groupId><artifactId>pekko-actor-testkit-typed_${scala.binary.version}</artifactId><scope>test</scope></dependency>
-    <dependency>
-      <groupId>org.apache.pekko</groupId>
-      <artifactId>pekko-persistence-tck_${scala.binary.version}</artifactId>
-      <version>${pekko.version}</version>
-      <scope>test</scope>
-      <exclusions>
-        <exclusion><groupId>junit</groupId><artifactId>junit</artifactId></exclusion>
-      </exclusions>
-    </dependency>
     <dependency><groupId>net.jqwik</groupId><artifactId>jqwik</artifactId><version>${jqwik.version}</version><scope>test</scope></dependency>
     <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit</artifactId><version>${archunit.version}</version><scope>test</scope></dependency>
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>${assertj.version}</version><scope>test</scope></dependency>
@@ -346,6 +338,10 @@
                 <requireJavaVersion><version>[17,)</version></requireJavaVersion>
                 <requireMavenVersion><version>[3.8,)</version></requireMavenVersion>
                 <dependencyConvergence/>
+                <bannedDependencies>
+                  <message>Tests use JUnit. Remove or exclude the dependency on ScalaTest.</message>
+                  <excludes><exclude>org.scalatest</exclude><exclude>org.scalatestplus</exclude><exclude>org.scalactic</exclude></excludes>
+                </bannedDependencies>
               </rules>
             </configuration>
           </execution>

@@ -38,8 +38,6 @@
   <!-- Who changed the cluster, and who was not let do what. -->
   <logger name="aitta.audit" level="INFO"/>
 
-  <!-- Unready is what a starting node is asked about most; the response says why, the log need not repeat it. -->
-  <logger name="org.apache.pekko.management.internal" level="ERROR"/>
   <!-- Clients that go away in the middle of a request are no trouble of ours. -->
   <logger name="org.apache.pekko.http.impl.engine.http2" level="ERROR"/>
   <!-- A port that cannot be had is told in a sentence; this would put a stack trace before it. -->

@@ -129,7 +129,7 @@ public final class AittaNode implements AutoCloseable {
     }
 
     /**
-     * Blocks until the node can serve all requests, which is when its {@code /ready} endpoint says so. A node of a new
+     * Blocks until the node can serve all requests, which is when its own readiness check passes. A node of a new
      * cluster is ready only after all its seeds have started.
      *
      * @return this node

@@ -12,6 +12,7 @@ import io.aitta.api.http.HealthChecks;
 import io.aitta.api.http.HttpGuard;
 import io.aitta.api.http.HttpServer;
 import io.aitta.api.http.HttpService;
+import io.aitta.api.http.HttpSystem;
 import io.aitta.api.http.LogLevels;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
@@ -47,6 +48,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.apache.pekko.cluster.Cluster;
+import org.apache.pekko.management.cluster.javadsl.ClusterHttpManagementRoutes;
 
 /**
  * The servers through which clients reach a node: gRPC, Redis and HTTP.
@@ -73,7 +76,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
     /**
      * Opens the gRPC, Redis and HTTP ports, in this order.
      *
-     * @param lifecycle gets the actor system of the gRPC and Redis ports, to stop it when the node is closed
+     * @param lifecycle gets the actor systems of the ports, to stop them when the node is closed
      * @throws ConfigException if a port cannot be opened
      */
     static Servers open(Settings settings, Security security, Backend node, Lifecycle lifecycle) {
@@ -86,10 +89,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
         var logLevels = new LogLevels();
         var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         var changes = new ChangeTails(router, node.placements(), bulk, node.heap());
-        var clients = NodeSystem.startForClients(settings.config());
-        lifecycle.opened(() -> NodeSystem.stop(clients));
-        lifecycle.onAbort(clients::terminate);
-        CriticalActors.watchSystem(system, clients);
+        var clients = supervised(NodeSystem.startForClients(settings.config()), system, lifecycle);
         PekkoHttpClasses.initialize();
         var grpc = await(GrpcServer.open(
                 clients,
@@ -125,7 +125,9 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 settings.grpc().defaultDeadline(),
                 settings.grpc().idleTimeout());
         return new Servers(
-                grpc, openRedis(settings, security, clients, forRedis), openHttp(settings, security, node, grpc));
+                grpc,
+                openRedis(settings, security, clients, forRedis),
+                openHttp(settings, security, node, grpc, lifecycle));
     }
 
     /** All ports of the node: the ports of these servers, and the two given ports for other nodes. */
@@ -159,21 +161,33 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
     }
 
-    private static HttpServer openHttp(Settings settings, Security security, Backend node, GrpcServer grpc) {
+    private static HttpServer openHttp(
+            Settings settings, Security security, Backend node, GrpcServer grpc, Lifecycle lifecycle) {
+        var members = ClusterHttpManagementRoutes.readOnly(Cluster.get(node.system()));
+        var services = new HttpServer.Services(
+                node.health(),
+                httpGuard(settings, security),
+                security.protection().audit(),
+                node.admission(),
+                new RequestRecorder(node.metrics()),
+                ApiRoute.all(grpc::call),
+                settings.grpc().defaultDeadline(),
+                List.of(node.metrics().route(), DashboardRoutes.create(), members));
+        var system = supervised(HttpSystem.start(settings.config(), services), node.system(), lifecycle);
         return await(HttpServer.open(
-                node.system(),
+                system,
                 settings.node().bind(),
                 settings.http(),
-                security.protection().tls(),
-                new HttpServer.Services(
-                        node.health(),
-                        httpGuard(settings, security),
-                        security.protection().audit(),
-                        node.admission(),
-                        new RequestRecorder(node.metrics()),
-                        ApiRoute.all(grpc::call),
-                        settings.grpc().defaultDeadline(),
-                        List.of(node.metrics().route(), DashboardRoutes.create()))));
+                security.protection().tls()));
+    }
+
+    /** Stops the actor system of a port with the node, and restarts the node if that system terminates by itself. */
+    private static ActorSystem<Void> supervised(
+            ActorSystem<Void> ofPort, ActorSystem<Void> ofNode, Lifecycle lifecycle) {
+        lifecycle.opened(() -> NodeSystem.stop(ofPort));
+        lifecycle.onAbort(ofPort::terminate);
+        CriticalActors.watchSystem(ofNode, ofPort);
+        return ofPort;
     }
 
     private static HttpGuard httpGuard(Settings settings, Security security) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.typesafe.config.ConfigFactory;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.cli.StartCommands;
@@ -174,7 +175,10 @@ class ChartTest {
         assertThat(ports(objects.get("Service shop-nodes").get("spec"), "port")).isEqualTo(ports);
         assertThat(ports).containsAllEntriesOf(ports(objects.get("Service shop").get("spec"), "port"));
 
-        var checks = settings.config().getConfig("pekko.management.health-checks");
+        var checks = ConfigFactory.parseResources("aitta-http.conf")
+                .withFallback(settings.config())
+                .resolve()
+                .getConfig("pekko.management.health-checks");
         Map.of("startupProbe", "liveness-path", "readinessProbe", "readiness-path", "livenessProbe", "liveness-path")
                 .forEach((name, key) -> {
                     JsonNode probe = container.get(name);

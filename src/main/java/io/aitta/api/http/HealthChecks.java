@@ -2,13 +2,10 @@ package io.aitta.api.http;
 
 import java.util.Optional;
 import java.util.function.Supplier;
-import org.apache.pekko.http.javadsl.model.HttpResponse;
-import org.apache.pekko.http.javadsl.model.StatusCodes;
 
 /**
- * Serves {@code /startup}, {@code /ready} and {@code /alive}, and gives the gRPC health service its status. Pekko
- * Management's own checks are not used, because a hung disk can block all threads of their dispatcher. Until the node
- * sets its checks, it counts as alive, but neither started nor ready. Thread-safe.
+ * The node's startup, readiness and liveness, for Pekko Management's health checks ({@link HttpSystem}) and for the other
+ * ports. Until the node sets its checks, it counts as alive, but neither started nor ready. Thread-safe.
  */
 public final class HealthChecks {
     private volatile Supplier<Optional<String>> notStarted = () -> Optional.of("the node is starting");
@@ -51,22 +48,11 @@ public final class HealthChecks {
         return readinessProblem().isEmpty();
     }
 
-    /**
-     * Returns the response for {@code /startup}, {@code /ready} or {@code /alive}; empty for any other path. Never
-     * blocks.
-     */
-    Optional<HttpResponse> respond(String path) {
-        return switch (path) {
-            case "/startup" -> Optional.of(respond("not started: ", notStarted.get()));
-            case "/ready" -> Optional.of(respond("not ready: ", notReady.get()));
-            case "/alive" -> Optional.of(respond("not alive: ", notAlive.get()));
-            default -> Optional.empty();
-        };
+    Optional<String> startupProblem() {
+        return notStarted.get();
     }
 
-    private static HttpResponse respond(String what, Optional<String> reason) {
-        return HttpResponse.create()
-                .withStatus(reason.isPresent() ? StatusCodes.INTERNAL_SERVER_ERROR : StatusCodes.OK)
-                .withEntity(reason.map(why -> what + why).orElse("OK") + "\n");
+    Optional<String> livenessProblem() {
+        return notAlive.get();
     }
 }

@@ -1,6 +1,5 @@
 package io.aitta.api.http;
 
-import com.typesafe.config.ConfigFactory;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestRecorder;
@@ -19,30 +18,25 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
-import org.apache.pekko.http.javadsl.server.Directives;
 import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.http.javadsl.settings.ServerSettings;
 import org.apache.pekko.management.javadsl.PekkoManagement;
-import org.apache.pekko.stream.ActorMaterializer;
-import org.apache.pekko.stream.ActorMaterializerSettings;
 import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
 
 /**
- * The node's HTTP port: the API under {@code /aitta/v1} ({@link ApiRoute}), the health checks, the read-only routes of
- * Pekko Management, and further pages such as the dashboard. An {@link HttpGuard} checks every request first. The audit
- * log gets every administrative change and every rejection.
+ * The node's HTTP port. It serves the routes of Pekko Management: {@link AdminRoutes}, {@link ProbeRoutes}, and those of
+ * an application that embeds the node. An {@link HttpGuard} checks every request first. The audit log gets every
+ * administrative change and every rejection.
  *
- * <p>Pekko Management's routes are embedded, and its own server is not started. That server runs on the default
- * dispatcher, which a hung disk can block. It also has no place for a guard in front of all routes, and its {@code stop}
- * does not wait for requests in progress, so their clients would get no response.
+ * <p>Management's own server is not started. It has no place for the guard or the limits of {@link HttpListener}, and its
+ * {@code stop} does not wait for requests in progress, so their clients would get no response.
  */
 public final class HttpServer {
     /** The paths that need no authentication: health checks and the dashboard page, which contains no cluster data. */
@@ -53,8 +47,6 @@ public final class HttpServer {
     /** Requests that need one of these permissions are rejected if a browser sends them from another site. */
     private static final Set<RequiredPermission> SAME_ORIGIN_ONLY =
             Set.of(RequiredPermission.READ_DATA, RequiredPermission.WRITE_DATA, RequiredPermission.CHANGE);
-
-    private static final String DISPATCHER = "aitta.admin-dispatcher";
 
     private final ServerBinding binding;
     private final HttpListener listener;
@@ -72,7 +64,7 @@ public final class HttpServer {
      * @param admission limits the requests for keys, together with those of the other ports
      * @param recorder counts and logs the requests for keys
      * @param defaultTimeout the timeout of API requests that do not specify one
-     * @param pages further routes, such as metrics and the dashboard, which are tried last
+     * @param pages further routes, such as metrics and the dashboard
      */
     public record Services(
             HealthChecks health,
@@ -87,12 +79,13 @@ public final class HttpServer {
     /**
      * Opens the port.
      *
+     * @param system see {@link HttpSystem#start}
      * @param tls empty if connections are not encrypted
      * @return the open port, or a failure with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<HttpServer> open(
-            ActorSystem<?> system, String host, HttpSettings settings, Optional<Tls> tls, Services services) {
-        return open(system, host, settings, tls, services, limits(system));
+            ActorSystem<?> system, String host, HttpSettings settings, Optional<Tls> tls) {
+        return open(system, host, settings, tls, limits(system));
     }
 
     /**
@@ -100,30 +93,19 @@ public final class HttpServer {
      * limit.
      */
     static ServerSettings limits(ActorSystem<?> system) {
-        var settings = ServerSettings.create(ConfigFactory.parseResources("aitta-http.conf")
-                .withFallback(system.settings().config()));
+        var settings = ServerSettings.create(system.classicSystem());
         return settings.withMaxConnections(FileDescriptorLimit.forHttp(settings.getMaxConnections()));
     }
 
     static CompletionStage<HttpServer> open(
-            ActorSystem<?> system,
-            String host,
-            HttpSettings settings,
-            Optional<Tls> tls,
-            Services services,
-            ServerSettings limits) {
-        var materializer = materializer(system);
-        var api = new ApiServer(services, materializer);
-        var routes = PekkoManagement.get(system).getRoutes(provider -> provider.withReadOnly(true));
-        for (Route page : services.pages()) {
-            routes = Directives.concat(routes, page);
-        }
+            ActorSystem<?> system, String host, HttpSettings settings, Optional<Tls> tls, ServerSettings limits) {
+        var services = HttpSystem.servicesOf(system);
         var listener = new HttpListener(
-                materializer,
+                Materializer.matFromSystem(system),
                 (org.apache.pekko.http.scaladsl.settings.ServerSettings) limits,
                 tls,
                 services.admission().memory(),
-                guarded(routes.handler(system), api, services, materializer));
+                guarded(system, services));
         return listener.bind(host, settings.port()).handle((binding, failure) -> {
             if (failure != null) {
                 throw BindFailures.explained(host, settings.port(), "--http-port", failure);
@@ -132,23 +114,10 @@ public final class HttpServer {
         });
     }
 
-    /** Runs the port on dedicated threads, so that it responds even if all other threads are blocked. */
-    @SuppressWarnings("deprecation") // There is no other way to set a materializer's dispatcher yet.
-    private static Materializer materializer(ActorSystem<?> system) {
-        var classic = system.classicSystem();
-        return ActorMaterializer.create(
-                ActorMaterializerSettings.create(classic).withDispatcher(DISPATCHER), classic);
-    }
-
-    /**
-     * Creates the handler that authorizes, routes and audits each request. It serves health checks directly, because
-     * the routes may need threads that are busy.
-     */
-    private static HttpListener.Handler guarded(
-            org.apache.pekko.japi.function.Function<HttpRequest, CompletionStage<HttpResponse>> routes,
-            ApiServer api,
-            Services services,
-            Materializer materializer) {
+    /** Creates the handler that authorizes, routes and audits each request. */
+    private static HttpListener.Handler guarded(ActorSystem<?> system, Services services) {
+        var api = AdminRoutes.ID.get(system).api();
+        var routes = PekkoManagement.get(system).getRoutes().handler(system);
         return (request, account) -> {
             var wanted = wanted(request, api);
             var verdict = verdict(request, wanted, services.guard());
@@ -166,16 +135,10 @@ public final class HttpServer {
             if (wanted.need() != RequiredPermission.NOTHING) {
                 account.authenticated();
             }
-            Optional<HttpResponse> now = request.method().equals(HttpMethods.GET)
-                    ? services.health().respond(request.getUri().path())
-                    : Optional.empty();
-            if (now.isPresent()) {
-                request.discardEntityBytes(materializer);
-                return CompletableFuture.completedFuture(now.get());
-            }
-            var reply = ApiServer.isForApi(request)
-                    ? api.handle(request, account)
-                    : routes.apply(request).thenApply(HttpServer::ofPage);
+            // Without an executor, a stage that comes from Scala continues in the JVM's common pool, which may be
+            // blocked.
+            var reply = routes.apply(request.addAttribute(AdminRoutes.ACCOUNT, account))
+                    .thenApplyAsync(HttpServer::responded, system.executionContext());
             return reply.thenApply(responded -> {
                 if (wanted.need() == RequiredPermission.CHANGE) {
                     services.audit()
@@ -191,9 +154,11 @@ public final class HttpServer {
         };
     }
 
-    private static ApiServer.Responded ofPage(HttpResponse response) {
+    private static ApiServer.Responded responded(HttpResponse response) {
         int status = response.status().intValue();
-        return new ApiServer.Responded(response, Optional.empty(), status < 300 ? "done" : Integer.toString(status));
+        String outcome = status < 300 ? "done" : Integer.toString(status);
+        return response.getAttribute(AdminRoutes.RESPONDED)
+                .orElseGet(() -> new ApiServer.Responded(response, Optional.empty(), outcome));
     }
 
     /** The request line for the log, without the query, which may contain secrets. */

@@ -7,9 +7,8 @@
  * ({@code KeyCodec}), and transactions become {@code Transaction} ({@code JsonCodec}), with the same permissions, quotas
  * and admission.
  *
- * <p><b>The server and its health checks are our own</b> ({@code HttpServer}). Pekko Management's own server does not
- * wait for requests in progress when it stops, and its health checks do not respond while the default dispatcher is
- * blocked.
+ * <p><b>Pekko Management</b> combines the routes ({@code AdminRoutes}, {@code ProbeRoutes}) and runs the health checks, in
+ * an actor system that does no disk I/O ({@code HttpSystem}). {@code HttpServer} binds the port, and guards all routes.
  *
  * <h2>Where things are decided</h2>
  *

@@ -99,8 +99,8 @@ class HttpAuditTest {
                     .contains("outcome=BAD_FIELD detail=\"POST /aitta/v1/nodes/n9/drain\"")
                     .doesNotContain("hidden", "secret");
             logged.list.clear();
-            server.send(server.request("/cluster/members/x%0Aordered:%22").DELETE());
-            assertThat(onlyLine()).contains("action=\"http /cluster/members/x%0Aordered:%22\" outcome=405");
+            server.send(server.request("/nowhere/x%0Aordered:%22").DELETE());
+            assertThat(onlyLine()).contains("action=\"http /nowhere/x%0Aordered:%22\" outcome=404");
         }
     }
 

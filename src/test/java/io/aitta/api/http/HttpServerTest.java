@@ -8,10 +8,8 @@ import io.aitta.config.ConfigException;
 import io.aitta.proto.v1.ErrorReason;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.net.http.HttpRequest;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CountDownLatch;
 import org.apache.pekko.http.javadsl.server.Directives;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -54,43 +52,12 @@ class HttpServerTest {
     }
 
     @Test
-    void healthChecksRespondWhileAllOtherThreadsHang() {
-        var hanging = new CountDownLatch(1);
-        try {
-            for (int i = 0; i < 200; i++) {
-                server.system.executionContext().execute(() -> awaitUninterruptibly(hanging));
-            }
-            assertThat(server.get("/alive").statusCode()).isEqualTo(200);
-            assertThat(server.get("/startup").body()).isNotEmpty();
-        } finally {
-            hanging.countDown();
-        }
-    }
-
-    private static void awaitUninterruptibly(CountDownLatch latch) {
-        try {
-            latch.await();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-    }
-
-    @Test
     void aNodeIsAliveUntilItReportsAProblem() {
         assertThat(server.get("/alive").statusCode()).isEqualTo(200);
         server.health.aliveUnless(() -> Optional.of("the journal hangs"));
         assertThat(server.get("/alive").statusCode()).isEqualTo(500);
         assertThat(server.get("/alive").body()).contains("the journal hangs");
         server.health.aliveUnless(Optional::empty);
-    }
-
-    @Test
-    void membersCanBeReadAndNotChanged() {
-        assertThat(server.get("/cluster/members").statusCode()).isEqualTo(200);
-        var down = server.request("/cluster/members/x").PUT(HttpRequest.BodyPublishers.ofString("operation=down"));
-        assertThat(server.send(down).statusCode()).isBetween(400, 499);
-        assertThat(server.send(server.request("/cluster/members/x").DELETE()).statusCode())
-                .isBetween(400, 499);
     }
 
     @Test

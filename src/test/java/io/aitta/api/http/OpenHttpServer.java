@@ -2,12 +2,13 @@ package io.aitta.api.http;
 
 import static com.google.common.util.concurrent.Uninterruptibles.getUninterruptibly;
 
-import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.TestCalls;
 import io.aitta.config.HttpSettings;
 import io.aitta.config.LimitSettings;
+import io.aitta.config.Settings;
 import io.aitta.security.AuditLog;
 import java.io.IOException;
 import java.net.URI;
@@ -15,16 +16,15 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.UnaryOperator;
-import org.apache.pekko.actor.BootstrapSetup;
-import org.apache.pekko.actor.setup.ActorSystemSetup;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.http.javadsl.settings.ServerSettings;
 import scala.concurrent.duration.FiniteDuration;
@@ -33,8 +33,11 @@ import scala.concurrent.duration.FiniteDuration;
 final class OpenHttpServer implements AutoCloseable {
     private static final LimitSettings LIMITS = new LimitSettings(1024, 512 << 10, 100, 1 << 20, 8, 64 << 20, 2, 2, 6);
 
+    private static final Config CONFIG = Settings.of(Map.of()).config();
+
     final HealthChecks health = new HealthChecks();
     final ActorSystem<Void> system;
+    private final List<ActorSystem<Void>> systems = new ArrayList<>();
     private final HttpClient client = HttpClient.newHttpClient();
     private final HttpServer server;
 
@@ -43,20 +46,14 @@ final class OpenHttpServer implements AutoCloseable {
     }
 
     OpenHttpServer(HttpGuard guard, List<ApiRoute> routes, Route... pages) {
-        var config = ConfigFactory.load(
-                ConfigFactory.parseString(
-                        """
-                        pekko.loggers = ["org.apache.pekko.event.slf4j.Slf4jLogger"]
-                        pekko.actor.provider = cluster
-                        pekko.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
-                        pekko.cluster.jmx.enabled = off
-                        aitta.admin-dispatcher { type = Dispatcher, executor = "thread-pool-executor" }
-                        aitta.admin-dispatcher.thread-pool-executor.fixed-pool-size = 2
-                        pekko.coordinated-shutdown.run-by-actor-system-terminate = off
-                        """));
-        var setup = ActorSystemSetup.create(BootstrapSetup.create(config));
-        system = ActorSystem.create(Behaviors.empty(), "admin", setup);
-        server = open(0, services(guard, routes, pages));
+        system = start(services(guard, routes, pages));
+        server = open(system, 0, HttpServer.limits(system));
+    }
+
+    private ActorSystem<Void> start(HttpServer.Services services) {
+        var started = HttpSystem.start(CONFIG, services);
+        systems.add(started);
+        return started;
     }
 
     HttpServer.Services services(HttpGuard guard, List<ApiRoute> routes, Route... pages) {
@@ -83,24 +80,23 @@ final class OpenHttpServer implements AutoCloseable {
 
     private HttpServer openWith(List<ApiRoute> routes, UnaryOperator<ServerSettings.Timeouts> change) {
         var limits = HttpServer.limits(system);
-        return HttpServer.open(
-                        system,
-                        "127.0.0.1",
-                        new HttpSettings(0),
-                        Optional.empty(),
-                        services(new LoopbackGuard("127.0.0.1"), routes),
-                        limits.withTimeouts(change.apply(limits.getTimeouts())))
-                .toCompletableFuture()
-                .join();
+        return open(
+                start(services(new LoopbackGuard("127.0.0.1"), routes)),
+                0,
+                limits.withTimeouts(change.apply(limits.getTimeouts())));
     }
 
     private static FiniteDuration scala(Duration time) {
         return FiniteDuration.create(time.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Opens another server in the same actor system. */
+    /** Opens another server. */
     HttpServer open(int port, HttpServer.Services services) {
-        return HttpServer.open(system, "127.0.0.1", new HttpSettings(port), Optional.empty(), services)
+        return open(start(services), port, HttpServer.limits(system));
+    }
+
+    private static HttpServer open(ActorSystem<Void> system, int port, ServerSettings limits) {
+        return HttpServer.open(system, "127.0.0.1", new HttpSettings(port), Optional.empty(), limits)
                 .toCompletableFuture()
                 .join();
     }
@@ -137,7 +133,9 @@ final class OpenHttpServer implements AutoCloseable {
     @Override
     public void close() throws ExecutionException, TimeoutException {
         getUninterruptibly(server.close(Duration.ofMillis(200)).toCompletableFuture(), 10, TimeUnit.SECONDS);
-        system.terminate();
-        getUninterruptibly(system.getWhenTerminated().toCompletableFuture(), 20, TimeUnit.SECONDS);
+        for (var started : systems) {
+            started.terminate();
+            getUninterruptibly(started.getWhenTerminated().toCompletableFuture(), 20, TimeUnit.SECONDS);
+        }
     }
 }

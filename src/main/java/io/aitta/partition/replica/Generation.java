@@ -10,7 +10,6 @@ import java.util.function.LongPredicate;
 
 /** What the node's topology says about a replica's generation of its table, at the time of each call: see {@link Placements}. */
 record Generation(boolean beginsWithLoad, BooleanSupplier isHidden, LongPredicate isSealWithdrawn) {
-
     static Generation of(PartitionId id, Placements placements) {
         return new Generation(
                 placements.beginsWithLoad(id),

@@ -6,7 +6,6 @@ import io.aitta.raft.Entry;
 
 /** Connects the replicas of a node to Redis's publish and subscribe. Called on their threads, so it must not block. */
 public interface PublicationHandler {
-
     /** The number of subscriptions in the cluster that would get a message. */
     int subscribersOf(String table, Publication message);
 

@@ -14,6 +14,8 @@ public record HostWiring(ReplicaWiring node) {
     /** The entities of a real node. */
     public static ReplicaHost.EntityFactory entities(LogWiring logs) {
         var wiring = new HostWiring(logs.node());
+        // The request may have arrived before the topology, after the replica was removed, or at a
+        // different node with the same id.
         return (id, passivate) -> wiring.policy().mayBegin(id)
                 ? logs.node().replica(id, passivate, logs)
                 : wiring.absent(id, passivate, logs);

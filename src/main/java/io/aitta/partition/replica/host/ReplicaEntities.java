@@ -74,8 +74,6 @@ public final class ReplicaEntities implements ReplicaHost.Entities {
                     var partition = PartitionId.parse(entity.getEntityId().substring(separator + 1));
                     Consumer<ActorRef<Replica.Command>> passivate =
                             actor -> entity.getShard().tell(new ClusterSharding.Passivate<>(actor));
-                    // The request may have arrived before the topology, after the replica was removed, or at a
-                    // different node with the same id.
                     return factory.create(partition, passivate);
                 })
                 .withMessageExtractor(new Extractor())

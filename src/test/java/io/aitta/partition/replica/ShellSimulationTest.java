@@ -100,12 +100,16 @@ class ShellSimulationTest {
 
     private static long seedThatFinds(ShellBug planted) {
         return switch (planted) {
-            case PURGES_BEFORE_WRITE_BACK, RESUMES_ANOTHER_SNAPSHOT, CHILD_FORGETS_SESSIONS -> 2;
-            case RESPONDS_BEFORE_COMMIT, CHILD_VOTES_BEFORE_FLUSH -> 3;
-            case RESPONSES_LOST, FAILOVER_LOSES_LOCKS -> 5;
-            case EVALUATES_TOO_EARLY -> 6;
+            case PURGES_BEFORE_WRITE_BACK,
+                    RESUMES_ANOTHER_SNAPSHOT,
+                    CHILD_FORGETS_SESSIONS,
+                    KEEPS_PENDING_EFFECTS,
+                    MOVE_LOSES_LOCKS -> 2;
+            case RESPONDS_BEFORE_COMMIT -> 3;
+            case RESPONSES_LOST, FAILOVER_LOSES_LOCKS, CHILD_VOTES_BEFORE_FLUSH -> 5;
             case SUSPENSION_UNSEEN -> 9;
-            case FAILS_CONDITION_WITHOUT_LEASE -> 12;
+            case EVALUATES_TOO_EARLY -> 18;
+            case FAILS_CONDITION_WITHOUT_LEASE -> 23;
             default -> 1;
         };
     }

@@ -21,6 +21,8 @@ import io.netty.util.concurrent.AbstractScheduledEventExecutor;
 import io.netty.util.concurrent.Future;
 import io.netty.util.concurrent.ImmediateEventExecutor;
 import io.netty.util.concurrent.Promise;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.Selector;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.RejectedExecutionException;
@@ -53,6 +55,9 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
 
     /** The thread that is polling for I/O, and so counts as in the event loop; null between polls. */
     private volatile @Nullable Thread pollingThread;
+
+    /** The selector of the channel that was registered last. Netty may since have closed and replaced it. */
+    private volatile @Nullable Selector selector;
 
     private volatile boolean isShuttingDown;
 
@@ -100,7 +105,14 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
      * usual case needs no system call.
      */
     private void interruptPoll() {
-        if (pollingThread != null) {
+        if (pollingThread == null || inEventLoop()) {
+            return;
+        }
+        var known = selector;
+        if (known != null && known.isOpen()) {
+            // Netty would repeat its own wake-up after the select, which costs three more system calls.
+            known.wakeup();
+        } else {
             io.wakeup();
         }
     }
@@ -205,7 +217,11 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
     @Override
     public Future<IoRegistration> register(IoHandle handle) {
         try {
-            return newSucceededFuture(io.register(handle));
+            var registration = io.register(handle);
+            if (registration.attachment() instanceof SelectionKey key) {
+                selector = key.selector();
+            }
+            return newSucceededFuture(registration);
         } catch (Exception failure) {
             return newFailedFuture(failure);
         }

@@ -229,7 +229,7 @@ final class PeerSocket extends ChannelDuplexHandler {
         while (target.hasRemaining() && !unread.isEmpty()) {
             var input = unread.getFirst();
             int count = Math.min(target.remaining(), input.readableBytes());
-            input.readBytes(target.array(), target.position(), count);
+            input.readBytes(target.array(), target.arrayOffset() + target.position(), count);
             target.position(target.position() + count);
             if (!input.isReadable()) {
                 unread.removeFirst().release();
@@ -261,7 +261,11 @@ final class PeerSocket extends ChannelDuplexHandler {
             return;
         }
         try {
-            for (ByteString next; unsent.size() < CHUNK_BYTES && !(next = owner.nextFrame()).isEmpty(); ) {
+            while (unsent.size() < CHUNK_BYTES) {
+                var next = owner.nextFrame();
+                if (next.isEmpty()) {
+                    break;
+                }
                 unsent = unsent.concat(next);
             }
             if (unsent.isEmpty()) {

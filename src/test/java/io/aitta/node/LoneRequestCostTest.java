@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
 import io.aitta.testkit.AittaExtension;
-import io.aitta.testkit.TestNode;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -84,22 +83,30 @@ class LoneRequestCostTest {
 
         @Test
         void aWriteAtThePrimary() throws Exception {
-            costOf(aitta.primaryOf("default", "key").redisAddress(), SET, "+OK\r\n")
-                    .assertWithin(new Cost(13, 32, 90_000));
+            costAt(true, SET, "+OK\r\n").assertWithin(new Cost(8, 32, 90_000));
         }
 
         /** An event loop waits in its selector, so its wake-ups count as I/O calls. A read without handoffs has met no actor. */
         @Test
         void aForwardedWriteAndRead() throws Exception {
-            var primary = aitta.primaryOf("default", "key").redisAddress();
-            var other = aitta.nodes().stream()
-                    .map(TestNode::redisAddress)
-                    .filter(address -> !address.equals(primary))
-                    .findFirst()
-                    .orElseThrow();
+            costAt(false, SET, "+OK\r\n").assertWithin(new Cost(8, 52, 105_000));
+            costAt(false, GET, "$100\r\n" + VALUE + "\r\n").assertWithin(new Cost(0, 16, 18_000));
+        }
 
-            costOf(other, SET, "+OK\r\n").assertWithin(new Cost(8, 52, 105_000));
-            costOf(other, GET, "$100\r\n" + VALUE + "\r\n").assertWithin(new Cost(0, 16, 18_000));
+        /** Measures again if the primary has moved meanwhile, as it may in a new cluster. */
+        private static Cost costAt(boolean isPrimary, String request, String reply) throws Exception {
+            for (int attempt = 0; attempt < 5; attempt++) {
+                var primary = aitta.primaryOf("default", "key");
+                var entry = aitta.nodes().stream()
+                        .filter(node -> node.equals(primary) == isPrimary)
+                        .findFirst()
+                        .orElseThrow();
+                var cost = costOf(entry.redisAddress(), request, reply);
+                if (aitta.primaryOf("default", "key").equals(primary)) {
+                    return cost;
+                }
+            }
+            throw new AssertionError("the primary keeps moving");
         }
     }
 

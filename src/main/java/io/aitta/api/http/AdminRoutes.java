@@ -28,7 +28,7 @@ public final class AdminRoutes implements ManagementRouteProvider, Extension {
 
     static final Id ID = new Id();
 
-    /** Named in application.conf. */
+    /** Named in aitta-http.conf. */
     public static final class Id extends AbstractExtensionId<AdminRoutes> implements ExtensionIdProvider {
         @Override
         public Id lookup() {

@@ -67,7 +67,12 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
      * @param smallReadBytes reads up to this size share one buffer
      */
     public RoundEventLoop(ThreadFactory threads, int smallReadBytes) {
-        allocator = new HeapAllocator(smallReadBytes);
+        this(threads, smallReadBytes, null);
+    }
+
+    /** @param pool provides the heap buffers of the loop's channels; if it is null, each buffer is a new array */
+    public RoundEventLoop(ThreadFactory threads, int smallReadBytes, @Nullable ByteBufAllocator pool) {
+        allocator = new HeapAllocator(smallReadBytes, pool);
         io = NioIoHandler.newFactory().newHandler(this);
         rounds = RoundExecutor.eventLoop(new Poller(), threads);
         ioTasks.add(io::initialize);
@@ -275,13 +280,16 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
         return terminated.await(timeout, unit);
     }
 
-    /** Keeps buffers in the heap, which has a budget. Netty's pools would hold native memory, which has none. */
+    /** Keeps buffers in the heap, which has a budget. Netty's default pools would hold native memory, which has none. */
     private static final class HeapAllocator extends AbstractByteBufAllocator {
         /** The buffer that all small reads reuse. A TLS handler keeps it while a record is incomplete. */
         private final ByteBuf reused;
 
-        HeapAllocator(int reusedBytes) {
-            reused = heapBuffer(reusedBytes, reusedBytes);
+        private final @Nullable ByteBufAllocator pool;
+
+        HeapAllocator(int reusedBytes, @Nullable ByteBufAllocator pool) {
+            this.pool = pool;
+            reused = new UnpooledHeapByteBuf(this, reusedBytes, reusedBytes);
         }
 
         @Override
@@ -293,7 +301,9 @@ public final class RoundEventLoop extends AbstractScheduledEventExecutor impleme
 
         @Override
         protected ByteBuf newHeapBuffer(int initialCapacity, int maxCapacity) {
-            return new UnpooledHeapByteBuf(this, initialCapacity, maxCapacity);
+            return pool == null
+                    ? new UnpooledHeapByteBuf(this, initialCapacity, maxCapacity)
+                    : pool.heapBuffer(initialCapacity, maxCapacity);
         }
 
         @Override

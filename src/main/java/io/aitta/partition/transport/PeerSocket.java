@@ -8,7 +8,6 @@ import io.aitta.common.netty.RoundEventLoop;
 import io.aitta.common.round.Round;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -271,11 +270,12 @@ final class PeerSocket extends ChannelDuplexHandler {
             if (unsent.isEmpty()) {
                 return;
             }
-            byte[] chunk =
-                    unsent.substring(0, Math.min(unsent.size(), CHUNK_BYTES)).toByteArray();
-            unsent = unsent.substring(chunk.length);
-            var write = channel.writeAndFlush(Unpooled.wrappedBuffer(chunk));
-            if (!write.isSuccess() || chunk.length == CHUNK_BYTES) {
+            int length = Math.min(unsent.size(), CHUNK_BYTES);
+            var chunk = channel.alloc().heapBuffer(length, length);
+            unsent.substring(0, length).copyTo(chunk.array(), chunk.arrayOffset());
+            unsent = unsent.substring(length);
+            var write = channel.writeAndFlush(chunk.writerIndex(length));
+            if (!write.isSuccess() || length == CHUNK_BYTES) {
                 isWriting = true;
                 write.addListener(done -> written(done.cause()));
             }

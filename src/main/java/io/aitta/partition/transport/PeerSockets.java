@@ -8,6 +8,8 @@ import io.aitta.common.netty.TlsHandlers;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.security.NodeTls;
 import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelInitializer;
@@ -76,7 +78,7 @@ final class PeerSockets {
         }
         inboundLoop = loop("aitta-peer-in");
         outboundLoop = loop("aitta-peer-out");
-        bulkLoop = loop("aitta-data-bulk");
+        bulkLoop = new RoundEventLoop(threads("aitta-data-bulk"), PeerSocket.CHUNK_BYTES, bulkBuffers());
         int count = Math.min(8, (Runtime.getRuntime().availableProcessors() + 1) / 2);
         requestLoops =
                 Stream.generate(() -> loop("aitta-data-requests")).limit(count).toList();
@@ -84,6 +86,19 @@ final class PeerSockets {
 
     private static RoundEventLoop loop(String name) {
         return new RoundEventLoop(threads(name), PeerSocket.CHUNK_BYTES);
+    }
+
+    /** One arena in the heap, which grows and shrinks by 256 KiB. Without it, TLS more than doubles the garbage of a snapshot transfer. */
+    private static ByteBufAllocator bulkBuffers() {
+        return new PooledByteBufAllocator(
+                /* preferDirect= */ false,
+                /* nHeapArena= */ 1,
+                /* nDirectArena= */ 0,
+                /* pageSize= */ 8192,
+                /* maxOrder= */ 5,
+                /* smallCacheSize= */ 0,
+                /* normalCacheSize= */ 0,
+                /* useCacheForAllThreads= */ false);
     }
 
     private static ExecutorService pool(String name, int size) {

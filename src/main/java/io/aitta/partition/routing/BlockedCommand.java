@@ -100,7 +100,7 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
         if (spansPartitions && table.hasCoordinator()) {
             change(this::beginSpanning);
         } else {
-            observer.accept(reply);
+            observer.accept(spansPartitions ? table.unlessGone(reply) : reply);
         }
     }
 

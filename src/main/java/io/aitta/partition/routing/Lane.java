@@ -487,7 +487,7 @@ final class Lane {
 
     /** Ends all writes and waits, because the table was dropped. */
     void close() {
-        var gone = new Rejection(ErrorReason.PARTITION_NOT_FOUND, "the table '" + partition.table() + "' was dropped");
+        var gone = table.gone();
         waiters.endAll(gone);
         queue.removeAll(any -> true).forEach(write -> open.complete(write, gone));
         completeAsUnknown((batch, write) -> true, gone.message());

@@ -8,6 +8,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.common.round.Round;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
+import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -276,8 +277,20 @@ final class TableLanes {
         } else {
             String message =
                     "the keys of the request are now in several partitions of the table '" + first.table() + "'";
-            lane(0).open.complete(write, new Rejection(ErrorReason.CROSS_SLOT, message));
+            lane(0).open.complete(write, unlessGone(new Rejection(ErrorReason.CROSS_SLOT, message)));
         }
+    }
+
+    /**
+     * The reply to a write that has found no coordinator. A table that was dropped or replaced loses its coordinator at once,
+     * but its lanes close only at a later sweep. The caller must not be told that its request is invalid.
+     */
+    WriteReply unlessGone(WriteReply reply) {
+        return node.placements.siblingsOf(first).isEmpty() ? gone() : reply;
+    }
+
+    Rejection gone() {
+        return new Rejection(ErrorReason.PARTITION_NOT_FOUND, "the table '" + first.table() + "' was dropped");
     }
 
     /** Reports that a write has its response, or was replaced by its parts. */

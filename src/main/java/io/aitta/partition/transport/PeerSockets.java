@@ -13,6 +13,7 @@ import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
@@ -125,11 +126,16 @@ final class PeerSockets {
                 acceptor.accept(socketOf(channel, inboundLoop, own -> own.createServerSSLEngine("", 0)));
             }
         };
-        new ServerBootstrap()
+        // The port is bound, so connections may be waiting. Netty drops those that it accepts before it has added its
+        // acceptor, which it does in a task after the registration. So accepting begins in the task after that one.
+        var registered = new ServerBootstrap()
                 .group(inboundLoop)
                 .channelFactory(bound)
+                .option(ChannelOption.AUTO_READ, false)
                 .childHandler(initializer)
                 .register();
+        registered.addListener(
+                done -> inboundLoop.execute(() -> registered.channel().config().setAutoRead(true)));
     }
 
     /** Looks a name up on another thread. If the name is unknown, the result is an unresolved address. */

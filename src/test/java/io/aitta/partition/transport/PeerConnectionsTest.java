@@ -295,6 +295,19 @@ class PeerConnectionsTest {
         Await.until("the queue's memory is released", () -> one.connections.outgoingBytes() == 0);
     }
 
+    /** The peers of a restarted node connect as soon as its port is bound. */
+    @Test
+    void aConnectionThatArrivesBeforeTheStartIsServed() throws Exception {
+        var one = open(N1, 1);
+        topology = topologyWith("directory-of-");
+        var bound = new PeerConnections(HOST, 0, "", Optional.empty());
+        try (var early = new Socket(HOST, bound.port())) {
+            early.getOutputStream().write(conversation(one));
+            start(N2, 2, bound);
+            assertThat(next()).isEqualTo(message(1));
+        }
+    }
+
     @Test
     @Tag("slow")
     void mutatedConversationsAndIdleConnectionsDoNotKeepNodesOut() throws Exception {
@@ -333,6 +346,9 @@ class PeerConnectionsTest {
                 .setFromNode("n1")
                 .setToNode("n2")
                 .setProcess(1)
+                .setIncarnation("directory-of-n1")
+                .setMinClusterVersion(Release.CURRENT.minVersion())
+                .setMaxClusterVersion(Release.CURRENT.maxVersion())
                 .setHost(HOST)
                 .setPort(one.connections().port());
         out.writeInt(0x41495403);
@@ -406,9 +422,12 @@ class PeerConnectionsTest {
 
     /** @param port 0: any free port */
     private End open(NodeId self, long process, int port, Optional<NodeTls> tls) throws IOException {
+        return start(self, process, new PeerConnections(HOST, port, "", tls));
+    }
+
+    private End start(NodeId self, long process, PeerConnections connections) {
         var disks = new HealthMonitor.Disks(Optional::empty, () -> 0, Duration.ofMillis(100));
         var health = new HealthMonitor(self, process, disks, address -> {}, System::nanoTime);
-        var connections = new PeerConnections(HOST, port, "", tls);
         opened.add(connections);
         connections.start(
                 new PeerConnections.Identity(HOST, "directory-of-" + self, () -> topology), health, received::add);

@@ -1,12 +1,12 @@
 package io.aitta.api.redis;
 
 import io.aitta.Await;
+import io.aitta.FreePorts;
 import io.aitta.Prerequisites;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -71,9 +71,7 @@ public final class RealRedis implements AutoCloseable {
     }
 
     private RealRedis(Path directory, List<String> program, String... options) throws IOException {
-        try (var socket = new ServerSocket(0)) {
-            port = socket.getLocalPort();
-        }
+        port = FreePorts.next();
         var command = new ProcessBuilder(new ArrayList<>(program));
         command.command().addAll(List.of("--bind", "127.0.0.1", "--port", "" + port));
         if (!program.get(0).endsWith("kvrocks")) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.FreePorts;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.common.NewTables;
@@ -30,9 +31,7 @@ import io.aitta.security.PortSecurity;
 import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -702,10 +701,7 @@ class RedisServerTest {
 
     @Test
     void clientsAreToldTheAddressesOfTheListenerThatTheyConnectedTo() throws Exception {
-        int port;
-        try (var free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            port = free.getLocalPort();
-        }
+        int port = FreePorts.next();
         var settings = new RedisSettings(true, 0, 10, OptionalInt.of(port), false, false);
         try (var node = new OpenRedisServer(
                         withExternalPorts(4, "n2"), PortSecurity.NONE, settings, Duration.ofMinutes(2));

@@ -3,6 +3,7 @@ package io.aitta.cli.keys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.FreePorts;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.redis.RealRedis;
 import io.aitta.api.redis.RealRedis.Current;
@@ -10,7 +11,6 @@ import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.transfer.load.LoadTarget;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -189,10 +189,7 @@ class RedisClusterImportTest extends SingleNodeFixture {
     private void startCluster(String... slots) throws IOException {
         String firstBusPort = null;
         for (String range : slots) {
-            String busPort;
-            try (var socket = new ServerSocket(0)) {
-                busPort = "" + socket.getLocalPort();
-            }
+            String busPort = "" + FreePorts.next();
             String options = "--cluster-enabled yes --cluster-port " + busPort + " --cluster-config-file " + busPort
                     + ".conf --dbfilename " + busPort + ".rdb --repl-diskless-sync-delay 0 --repl-backlog-size 32mb"
                     + " --cluster-allow-replica-migration no";

@@ -1,9 +1,8 @@
 package io.aitta.storage.journal;
 
+import io.aitta.FreePorts;
 import io.aitta.Prerequisites;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -55,10 +54,7 @@ public final class PostgresServer implements AutoCloseable {
         if (isRoot()) {
             run(List.of("chown", "postgres", data.toString()));
         }
-        int port;
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
-            port = socket.getLocalPort();
-        }
+        int port = FreePorts.next();
         PostgresServer server = new PostgresServer(binaries, data, port);
         server.runAsUser(
                 "initdb", "-D", data.toString(), "-U", "aitta", "--auth=trust", "--encoding=UTF8", "--no-sync");

@@ -3,6 +3,7 @@ package io.aitta.api.redis.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.FreePorts;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.redis.OpenRedisServer;
 import io.aitta.api.redis.RespClient;
@@ -12,9 +13,7 @@ import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Topology;
 import io.aitta.security.PortSecurity;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalInt;
@@ -34,12 +33,8 @@ class SentinelPortTest {
 
     @BeforeAll
     static void open() throws Exception {
-        int externalRedis;
-        try (var one = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                var other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            externalRedis = one.getLocalPort();
-            externalSentinel = new InetSocketAddress("127.0.0.1", other.getLocalPort());
-        }
+        int externalRedis = FreePorts.next();
+        externalSentinel = new InetSocketAddress("127.0.0.1", FreePorts.next());
         open = new OpenRedisServer(
                 topology("n1"),
                 PortSecurity.NONE,

@@ -19,6 +19,9 @@ public enum Feature {
     /** The journal's segments are named {@code *.seg}. Release 0.4.0 finds only those named {@code *.log}. */
     SEGMENT_SUFFIX(5),
 
+    /** A script or transaction can be sent to a replica as a read: {@code GetOperation.attempt}. */
+    READ_ATTEMPTS(5),
+
     /** A table can be replaced by a load: the service {@code Loads}, with its log entries, seals and topology records. */
     LOADS(5);
 

@@ -178,7 +178,7 @@ public final class DataCommands {
                 .allMatch(command -> definitionOf(command).isRead());
     }
 
-    /** Whether a complete request has read-only scripts, and otherwise only reads. It travels as a write, but may be repeated. */
+    /** Whether a complete request has read-only scripts, and otherwise only reads. If it travels as a write, it may be repeated. */
     public static boolean readsByScript(RedisRequest request) {
         boolean hasScript = false;
         for (var command : request.getCommandsList()) {
@@ -246,9 +246,14 @@ public final class DataCommands {
         for (var command : Scripts.commandsOf(request)) {
             var reply = definitionOf(command).runNested(command, request.getTable(), keys);
             replies.addElements(reply);
-            bytes += Replies.ELEMENT_BYTES + Replies.heapBytes(reply);
+            long replyBytes = Replies.ELEMENT_BYTES + Replies.heapBytes(reply);
+            bytes += replyBytes;
             if (bytes > maxBytes) {
                 throw Rejected.resultsTooLarge(maxBytes);
+            }
+            if (keys.isReadOnly()) {
+                // Many reads run at once. A write's reply is claimed with its log entry.
+                keys.hold(replyBytes);
             }
         }
         return replies.build();

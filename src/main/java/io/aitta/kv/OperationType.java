@@ -8,6 +8,7 @@ import io.aitta.kv.redis.ReplyPacker;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Protos;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.Operation;
@@ -113,7 +114,7 @@ record OperationType(
         return of(operation).isComplete.test(operation) ? Optional.of(operation) : Optional.empty();
     }
 
-    private static void redis(Operation operation, WriteView keys, Outcome.Builder outcome) throws Rejected {
+    static void redis(Operation operation, KeySpace keys, Outcome.Builder outcome) throws Rejected {
         keys.lookups().clear();
         keys.undeclared().clear();
         var packer = operation.getPacksReply() ? new ReplyPacker(Operations.maxBytes(operation), keys::hold) : null;

@@ -110,7 +110,9 @@ public final class Queries {
                     ? new ReplyPacker(get.getMaxReplyBytes(), claim::add)
                     : null;
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
-            return serve(get, new ReadView(metered, revision, nowMillis), packer, onBug);
+            return get.hasAttempt()
+                    ? ReadAttempts.serve(get.getAttempt(), metered, revision, nowMillis, onBug)
+                    : serve(get, new ReadView(metered, revision, nowMillis), packer, onBug);
         }
     }
 

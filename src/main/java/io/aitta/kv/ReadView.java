@@ -1,10 +1,12 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.NeedsEvaluator;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.Publication;
@@ -22,12 +24,19 @@ import org.jspecify.annotations.Nullable;
 final class ReadView extends KeySpace {
     private final long revision;
     private final long nowMillis;
+    private final boolean declinesExpired;
 
     /** @param revision the rows include all writes up to this revision, and perhaps later ones */
     ReadView(MeteredRows rows, long revision, long nowMillis) {
+        this(rows, revision, nowMillis, false);
+    }
+
+    /** @param declinesExpired whether to throw {@link NeedsEvaluator} at an expired key or field: see {@link ReadAttempts} */
+    ReadView(MeteredRows rows, long revision, long nowMillis, boolean declinesExpired) {
         super(rows, 0);
         this.revision = revision;
         this.nowMillis = nowMillis;
+        this.declinesExpired = declinesExpired;
     }
 
     /** A view of values that have been read already. Reading anything else is a bug. */
@@ -35,6 +44,19 @@ final class ReadView extends KeySpace {
         super(values);
         this.revision = 0;
         this.nowMillis = nowMillis;
+        this.declinesExpired = false;
+    }
+
+    @Override
+    protected void onValueRead(StoredValue value) {
+        if (declinesExpired && Expiry.hasPassed(Expiry.dueMillis(value), nowMillis)) {
+            throw new NeedsEvaluator(false);
+        }
+    }
+
+    @Override
+    public boolean isReadOnly() {
+        return true;
     }
 
     @Override
@@ -62,22 +84,24 @@ final class ReadView extends KeySpace {
         return false;
     }
 
-    // ---- only on the primary -----------------------------------------------------------------------------------
-
     @Override
     public boolean mayHaveChanged(WatchedKey watched) {
-        throw onlyOnPrimary();
+        if (watched.getVersion() == 0) {
+            throw new NeedsEvaluator(false);
+        }
+        return differsFrom(watched);
     }
 
+    /** Does nothing, because a read shows no time. */
     @Override
-    public void tick() {
-        throw onlyOnPrimary();
-    }
+    public void tick() {}
 
     @Override
     public long readTime() {
-        throw onlyOnPrimary();
+        throw new NeedsEvaluator(true);
     }
+
+    // ---- only on the primary -----------------------------------------------------------------------------------
 
     @Override
     public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {

@@ -62,8 +62,9 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
                 ofValues.add(get);
             } else {
                 // A range is iterated sequentially, so loading it ahead helps only in parallel with other reads. For a
-                // single read, the trial stops at the first range, which would otherwise just be read twice.
-                trials.add((rows, effort) -> read(get, gets.size() > 1 ? rows : withoutRanges(rows)));
+                // single command, the trial stops at the first range, which would otherwise just be read twice.
+                trials.add(
+                        (rows, effort) -> read(get, gets.size() > 1 || get.hasAttempt() ? rows : withoutRanges(rows)));
             }
         }
         if (!ofValues.isEmpty()) {
@@ -88,7 +89,8 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
     }
 
     private Trial.End read(GetOperation get, RowReader rows) {
-        var limit = new TimeLimit(COMMAND_NANOS, nanos);
+        boolean hasScript = Operations.hasScript(get.getAttempt().getOperation());
+        var limit = new TimeLimit(hasScript ? SCRIPT_NANOS : COMMAND_NANOS, nanos);
         attempt(() -> Queries.serve(
                 get,
                 rows,

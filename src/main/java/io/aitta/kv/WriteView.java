@@ -3,7 +3,6 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
-import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
 import io.aitta.kv.rows.Chunks;
@@ -155,6 +154,11 @@ final class WriteView extends KeySpace {
     }
 
     @Override
+    public boolean isReadOnly() {
+        return false;
+    }
+
+    @Override
     public boolean hasWritten() {
         return writes.hasWritten();
     }
@@ -202,13 +206,10 @@ final class WriteView extends KeySpace {
     @Override
     public boolean mayHaveChanged(WatchedKey watched) {
         var key = watched.getKey();
-        if (versionOf(key) != watched.getVersion()) {
+        if (differsFrom(watched)) {
             return true;
         } else if (!watched.hasRevision()) {
             return false;
-        } else if (RecoveryEpochs.ofRevision(watched.getRevision()) != RecoveryEpochs.ofRevision(revision())) {
-            // A forced recovery may have undone a write that the client has seen.
-            return true;
         }
         // The key was missing at WATCH and is missing now. If it had a value in between, that value has either expired
         // and is still in the key's row, or was removed and is in the history.

@@ -10,9 +10,12 @@ import io.aitta.api.RoutingTable;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.kv.DividedRead;
+import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.types.Value;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.requests.PartitionAccess.GetReply;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SpanningReply;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
@@ -28,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,6 +74,46 @@ public sealed interface PartitionRequest<R extends Message> {
             call.context().setOutcome(outcome);
             var header = target.routing().now().header(target.knownEpoch(), partition, response.index(), outcome);
             return toResponse.apply(header, outcome);
+        }
+    }
+
+    /**
+     * A script or transaction of one partition that cannot write, as a {@linkplain ReadAttempts read attempt}. A request that may
+     * write gets no attempt, because it may be a client's retry, and must keep its place among the writes of a stream.
+     *
+     * @param operation without a write session
+     * @param asWrite sends the request if the attempt is declined or misrouted
+     */
+    record Attempt<R extends Message>(
+            Target target,
+            Operation operation,
+            ReadLevel level,
+            BiFunction<ResponseHeader, Outcome, R> toResponse,
+            Supplier<CompletionStage<R>> asWrite)
+            implements PartitionRequest<R> {
+        @Override
+        public CompletionStage<R> send(PartitionAccess partitions, Call call) {
+            call.context().setKey(target.partition(), null);
+            call.context().setSlots(target.slots());
+            var get = ReadAttempts.of(operation.toBuilder(), level.equals(ReadLevel.STRONG));
+            return partitions
+                    .get(target.partition(), List.of(get), level, call.deadlineNanos())
+                    .thenCompose(reply -> {
+                        if (reply instanceof Rejection rejection && !Routing.isMisrouted(reply)) {
+                            throw ApiException.of(rejection);
+                        }
+                        if (!(reply instanceof GetReply.Found found)
+                                || !found.outcomes().get(0).hasAttempt()) {
+                            return asWrite.get();
+                        }
+                        var outcome = found.outcomes().get(0).getAttempt();
+                        if (outcome.hasRejected()) {
+                            throw ApiException.rejectedByReplica(outcome.getRejected());
+                        }
+                        call.context().setOutcome(outcome);
+                        var header = target.header(target.partition(), found.index());
+                        return CompletableFuture.completedFuture(toResponse.apply(header, outcome));
+                    });
         }
     }
 

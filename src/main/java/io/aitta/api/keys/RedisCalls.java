@@ -18,6 +18,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
+import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -44,6 +45,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 
 /**
  * Runs Redis data commands for gRPC clients. Unlike the Redis port, it never divides a command into steps. A command is
@@ -189,9 +191,21 @@ public record RedisCalls(
         call.context().setKey(target.partition(), null);
         call.context().setSlots(slots);
         call.context().setCommands(redis);
-        return command.isRead()
-                ? read(target, redis, freshness, call)
-                : write(target, target.write(operation).withScriptsOf(redis), call);
+        if (command.isRead()) {
+            return read(target, redis, freshness, call);
+        }
+        Supplier<CompletionStage<ExecuteResponse>> asWrite =
+                () -> write(target, target.write(operation).withScriptsOf(redis), call);
+        if (target.partition().isCoordinator() || !ReadAttempts.isPossible(redis) || !ReadAttempts.mayBeStale(redis)) {
+            return asWrite.get();
+        }
+        return new PartitionRequest.Attempt<>(
+                        target,
+                        message.clearSession().build(),
+                        freshness.of(target),
+                        (responseHeader, outcome) -> response(responseHeader, outcome.getRedis()),
+                        asWrite)
+                .send(partitions, call);
     }
 
     private CompletionStage<ExecuteResponse> write(Target target, PartitionAccess.Write write, Call call) {

@@ -13,6 +13,7 @@ import io.aitta.kv.DividedRead;
 import io.aitta.kv.GrpcWrite;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess;
+import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
@@ -47,9 +48,15 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
                             target, owners -> DividedRead.ofTransaction(read, owners), read, toResponse)
                     .send(partitions, call);
         }
-        return new PartitionRequest.Write<>(
-                        target, target.write(encoded), acknowledgement, write.fastOutcome(request), toResponse)
-                .send(partitions, call);
+        var asWrite = new PartitionRequest.Write<>(
+                target, target.write(encoded), acknowledgement, write.fastOutcome(request), toResponse);
+        if (Operations.onlyReads(operation) && Feature.READ_ATTEMPTS.isEnabledAt(table.clusterVersion())) {
+            var read = operation.clearSession().build();
+            return new PartitionRequest.Attempt<>(
+                            target, read, ReadLevel.STRONG, toResponse, () -> asWrite.send(partitions, call))
+                    .send(partitions, call);
+        }
+        return asWrite.send(partitions, call);
     }
 
     private record Checks(RequestValidator validator, TableRoutes table) implements GrpcWrite.Checks {

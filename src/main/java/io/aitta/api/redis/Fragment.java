@@ -15,6 +15,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.DividedRead;
 import io.aitta.kv.Operations;
+import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.Verdict;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Keys;
@@ -78,6 +79,9 @@ public final class Fragment {
     /** Whether this read may be served together with the reads of other partitions; set when the command starts. */
     boolean joinsOtherPartitions;
 
+    /** Whether this write is first sent as a {@linkplain ReadAttempts read attempt}; set when the command starts. */
+    boolean isAttempt;
+
     /** The fragment's result; null while the fragment is pending, or if it has failed with {@link #error} instead. */
     @Nullable
     Outcome outcome;
@@ -136,17 +140,19 @@ public final class Fragment {
 
     /** @param isRepeatable whether the caller repeats the fragment if it {@link #hasLostReply} */
     Write write(boolean isRepeatable) {
-        var operation = Operation.newBuilder()
-                .setRedis(request)
-                .setIsRepeatable(isRepeatable)
-                .setPacksReply(read != null && read.getMaxReplyBytes() > 0);
+        return Write.toKeys(partition, slots, Operations.encode(operation().setIsRepeatable(isRepeatable), null))
+                .withScriptsOf(request);
+    }
+
+    Operation.Builder operation() {
+        var operation =
+                Operation.newBuilder().setRedis(request).setPacksReply(read != null && read.getMaxReplyBytes() > 0);
         if (slots.equals(SlotRange.ALL) && isForWholeTable()) {
             // A partition that has split meanwhile must reject the fragment, instead of running it over its own keys
             // only.
             operation.setSlots(SlotRanges.encode(slots));
         }
-        return Write.toKeys(partition, slots, Operations.encode(operation, null))
-                .withScriptsOf(request);
+        return operation;
     }
 
     private boolean isForWholeTable() {

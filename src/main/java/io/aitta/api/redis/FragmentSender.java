@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Lists;
 import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
@@ -9,6 +10,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.Tasks;
 import io.aitta.common.Backoff;
 import io.aitta.kv.DividedRead;
+import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.WatermarkReader;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.Acknowledgement;
@@ -18,6 +20,8 @@ import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.SpanningReply;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
 import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
@@ -34,7 +38,7 @@ import java.util.stream.Collectors;
  * Sends fragments to their partitions, and stores in each its outcome or error. Redis clients do not retry after a transient
  * error, so reads are retried here until the deadline, and writes by their lanes. The futures never fail. Thread-safe.
  */
-public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks tasks) {
+public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks tasks, WritingScripts writingScripts) {
     private static final Set<ErrorReason> RETRYABLE = Set.of(
             ErrorReason.NO_QUORUM,
             ErrorReason.NO_PRIMARY,
@@ -53,14 +57,25 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
+    /** Decides, once, whether a fragment is first sent as a {@linkplain ReadAttempts read attempt}. */
+    boolean choosesAttempt(Fragment fragment) {
+        return fragment.mayWrite()
+                && !fragment.isForCoordinator()
+                && ReadAttempts.isPossible(fragment.request)
+                && !writingScripts.skipsAttempt(fragment.request);
+    }
+
     /**
-     * Runs a group of fragments. If the first reads are slow or large, or a key has just changed, the remaining reads are not run,
-     * and stay {@link Fragment#isPending pending}.
+     * Runs a group of fragments. If the first reads are slow or large, a key has just changed, or a read attempt is declined, the
+     * remaining fragments are not run, and stay {@link Fragment#isPending pending}.
      *
-     * @param group only reads, only read-only scripts, or only writes. They may be for several partitions, and still keep their order
+     * @param group only reads, only read attempts, only read-only scripts, or only writes. They may be for several partitions, and still keep their order
      */
     CompletableFuture<Void> runFirst(List<Fragment> group, ReadLevel level, long deadlineNanos) {
         var first = group.get(0);
+        if (first.isAttempt) {
+            return attempt(group, level, deadlineNanos);
+        }
         if (!first.isRead()) {
             return first.isRepeatable ? readThroughLanes(group, deadlineNanos, 0) : write(group, deadlineNanos);
         }
@@ -85,6 +100,45 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                             ? readThroughLanes(leading, deadlineNanos, 0)
                             : read(leading, level, deadlineNanos, true, 0);
                 });
+    }
+
+    /**
+     * Sends the read attempts of one partition. If the replica does not serve them, they become writes, whose lane waits out an
+     * outage and follows a split. The attempts leave a quarter of the timeout for that.
+     */
+    private CompletableFuture<Void> attempt(List<Fragment> group, ReadLevel ofClient, long deadlineNanos) {
+        boolean isStrong = ofClient.equals(ReadLevel.STRONG)
+                || !Iterables.all(group, fragment -> ReadAttempts.mayBeStale(fragment.request));
+        var gets = new ArrayList<GetOperation>(group.size());
+        group.forEach(fragment -> gets.add(ReadAttempts.of(fragment.operation(), isStrong)));
+        long attemptDeadline = deadlineNanos - (deadlineNanos - System.nanoTime()) / 4;
+        return partitions
+                .getFirst(group.get(0).partition, gets, isStrong ? ReadLevel.STRONG : ofClient, attemptDeadline)
+                .toCompletableFuture()
+                .thenCompose(reply -> {
+                    if (reply instanceof GetReply.Found found) {
+                        storeAttempts(found.outcomes(), group);
+                        return CompletableFuture.completedFuture(null);
+                    }
+                    group.forEach(fragment -> fragment.isAttempt = false);
+                    return runFirst(group, ofClient, deadlineNanos);
+                });
+    }
+
+    /** Gives the first fragments their outcomes. A declined fragment stays pending as a write, and so do the fragments behind it. */
+    private void storeAttempts(List<GetOutcome> outcomes, List<Fragment> group) {
+        for (int i = 0; i < outcomes.size(); i++) {
+            var fragment = group.get(i);
+            if (!outcomes.get(i).hasAttempt()) {
+                if (outcomes.get(i).getDeclineMayRecur()) {
+                    writingScripts.onDeclined(fragment.request);
+                }
+                fragment.isAttempt = false;
+                return;
+            }
+            fragment.outcome = outcomes.get(i).getAttempt();
+            writingScripts.onCompleted(fragment.request);
+        }
     }
 
     private static List<Fragment> leadingOfOnePartition(List<Fragment> fragments) {

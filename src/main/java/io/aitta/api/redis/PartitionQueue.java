@@ -1,10 +1,13 @@
 package io.aitta.api.redis;
 
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Iterators;
 import com.google.common.collect.Lists;
 import io.aitta.common.PartitionId;
 import io.aitta.common.WriteRun;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -16,6 +19,9 @@ import java.util.stream.Stream;
  * <p>The queue of a table's coordinator may have the fragments of any partitions, and keeps their order too. Its groups
  * usually end where the partition changes. But a long run of writes to changing partitions forms one group, which the
  * lanes send to the coordinator. A run of strong reads forms one group too, which {@link FragmentSender} reads by watermark.
+ *
+ * <p>Read attempts form groups of their own. But attempts between two waiting writes become writes, because a group for each
+ * would take a commit for each of those writes.
  *
  * <p>Confined to the connection's thread.
  */
@@ -38,13 +44,40 @@ final class PartitionQueue {
 
     private boolean isBusy;
 
+    /** Whether the last group began as read attempts. */
+    private boolean isAttempting;
+
     PartitionQueue(PartitionId partition) {
         spansPartitions = partition.isCoordinator();
     }
 
     /** @param isContinued whether this is a follow-up fragment */
     void add(Fragment fragment, boolean isContinued) {
+        if (!isContinued && isWrite(fragment) && endsWithAttemptsAfterWrite()) {
+            turnIntoWrites(waiting.descendingIterator());
+        }
         (isContinued ? continued : waiting).add(fragment);
+    }
+
+    private static boolean isWrite(Fragment fragment) {
+        return !fragment.isRead() && !fragment.isAttempt && !fragment.isRepeatable;
+    }
+
+    /** False if one of the attempts could not share a group with writes: see {@link #areOfOneKind}. */
+    private boolean endsWithAttemptsAfterWrite() {
+        if (waiting.isEmpty() || !waiting.getLast().isAttempt) {
+            return false;
+        }
+        var before = Iterators.tryFind(
+                waiting.descendingIterator(), fragment -> !fragment.isAttempt || fragment.isRepeatable);
+        return before.isPresent() && isWrite(before.get());
+    }
+
+    /** Changes the fragments up to the first one that is no read attempt. */
+    private static void turnIntoWrites(Iterator<Fragment> fragments) {
+        for (Fragment next; fragments.hasNext() && (next = fragments.next()).isAttempt; ) {
+            next.isAttempt = false;
+        }
     }
 
     /** Returns the next group of fragments; empty if there is none, or while another group is in progress. */
@@ -67,6 +100,7 @@ final class PartitionQueue {
         }
         isBusy = !group.isEmpty();
         if (isBusy) {
+            isAttempting = group.get(0).isAttempt;
             describeRun(group);
         }
         return group;
@@ -85,7 +119,10 @@ final class PartitionQueue {
     /** Lets the estimate of a split repeat {@link #isLongRunOfWrites} for other partitions. */
     private void describeRun(List<Fragment> group) {
         var first = group.get(0);
-        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS && !first.isRead() && !first.table.isRedisCluster()) {
+        if (group.size() + waiting.size() > WriteRun.MAX_GROUPS
+                && !first.isRead()
+                && !first.isAttempt
+                && !first.table.isRedisCluster()) {
             WriteRun.of(runFrom(group).map(fragment -> fragment.slots).iterator())
                     .ifPresent(run ->
                             group.forEach(fragment -> fragment.run.context().setRun(run)));
@@ -113,11 +150,16 @@ final class PartitionQueue {
 
     /** A read-only script shares no group with writes, because its repetition would see the writes behind it. */
     private static boolean areOfOneKind(Fragment first, Fragment next) {
-        return first.isRead() == next.isRead() && first.isRepeatable == next.isRepeatable;
+        return first.isRead() == next.isRead()
+                && first.isAttempt == next.isAttempt
+                && first.isRepeatable == next.isRepeatable;
     }
 
     private static boolean mayJoinRun(Fragment first, Fragment fragment) {
-        return areOfOneKind(first, fragment) && !fragment.isRead() && !fragment.needsItsPartition();
+        return areOfOneKind(first, fragment)
+                && !fragment.isRead()
+                && !fragment.isAttempt
+                && !fragment.needsItsPartition();
     }
 
     /** Whether a group and the writes that follow it change the partition so often that the coordinator is faster. */
@@ -129,7 +171,7 @@ final class PartitionQueue {
     }
 
     private static boolean hasCapacity(List<Fragment> group, Fragment next) {
-        return group.size() < (next.isRead() ? MAX_READS : MAX_WRITES);
+        return group.size() < (next.isRead() || next.isAttempt ? MAX_READS : MAX_WRITES);
     }
 
     /** Ends the group in progress. Its fragments that are still pending go back to the front of the queue. */
@@ -138,6 +180,11 @@ final class PartitionQueue {
             if (fragment.isPending()) {
                 continued.addFirst(fragment);
             }
+        }
+        if (isAttempting && !Iterables.all(group, fragment -> fragment.isAttempt)) {
+            // A pipeline often repeats one script. If each call were declined by itself, each would wait for a commit.
+            continued.forEach(fragment -> fragment.isAttempt = false);
+            turnIntoWrites(waiting.iterator());
         }
         isBusy = false;
     }

@@ -29,7 +29,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * MULTI, EXEC and WATCH. The queued commands run as one operation on the primary of their keys' partition, or
+ * MULTI, EXEC and WATCH. The queued commands run as one operation in their keys' partition, or
  * else at the table's coordinator, so their effects become visible atomically.
  */
 public final class TransactionCommands {
@@ -321,7 +321,7 @@ public final class TransactionCommands {
             });
         }
 
-        /** A transaction of one partition is a write even if it only reads, because WATCH and TIME need the evaluator. */
+        /** A transaction of one partition is planned as a write. If it only reads, it is first sent as a read attempt. */
         private Fragment fragment(TableRoutes routes, RedisRequest request) {
             var slots = KeySlots.of(keys, request.getCommandsList());
             boolean isRead = routes.idOf(slots).isCoordinator() && DataCommands.onlyReads(request);

@@ -56,7 +56,8 @@
  * <p><b>Scripts</b> are Redis commands that call other commands over the same {@code KeySpace} ({@code ScriptCall}).
  * The client's node looks up the script's source, among the scripts of the client's token, in its cache or in
  * {@code _meta} ({@code ScriptRegistry}). It sends the source compressed with each call, so partitions store no
- * scripts. The primary runs the script on the replica's thread, in a pooled {@code Sandbox} that keeps it compiled.
+ * scripts. A script runs in a pooled {@code Sandbox} that keeps it compiled: first as a read ({@code ReadAttempts}), unless it has
+ * written lately ({@code WritingScripts}), and on the primary's thread if it writes.
  * Once the scripts of a log entry have run for 50 ms, the entry takes no further commands, and the rest of the client's
  * pipeline goes to the back of its lane.
  */

@@ -3,6 +3,7 @@ package io.aitta.kv.space;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.RecoveryEpochs;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.Expiry;
@@ -107,8 +108,17 @@ public abstract class KeySpace {
         return get(key).map(StoredValue::getVersion).orElse(0L);
     }
 
-    /** Whether a key may have been written, or has expired, since WATCH read it. Only on the primary. */
+    /**
+     * Whether a key may have been written, or has expired, since WATCH read it. Only on the primary, if the key was missing then.
+     */
     public abstract boolean mayHaveChanged(WatchedKey watched);
+
+    /** Whether a key has another version than at WATCH, or a forced recovery may have undone a write that the client has seen. */
+    protected final boolean differsFrom(WatchedKey watched) {
+        return versionOf(watched.getKey()) != watched.getVersion()
+                || watched.hasRevision()
+                        && RecoveryEpochs.ofRevision(watched.getRevision()) != RecoveryEpochs.ofRevision(revision());
+    }
 
     /** Visits the keys of a span in one bucket. The visitor must not write. */
     public void forEachKey(int bucket, KeySpan span, BiConsumer<ByteString, StoredValue> visitor) {
@@ -197,8 +207,12 @@ public abstract class KeySpace {
     private StoredValue parseValue(byte[] row) {
         var value = rows().parse(StoredValue.parser(), row);
         rows().exemptFromReadLimit(value.getPackedRows().size());
+        onValueRead(value);
         return value;
     }
+
+    /** Sees each key's row that is read from the partition's rows, expired or not. */
+    protected void onValueRead(StoredValue value) {}
 
     protected final boolean isExpired(StoredValue value) {
         return Expiry.isExpired(value, nowMillis());
@@ -219,7 +233,7 @@ public abstract class KeySpace {
 
     /**
      * Advances the clock past every time that a client has seen. Call it at the start of an operation that may call
-     * {@link #readTime}. Only on the primary.
+     * {@link #readTime}.
      */
     public abstract void tick();
 
@@ -247,6 +261,9 @@ public abstract class KeySpace {
     }
 
     // ---- writing -----------------------------------------------------------------------------------------------
+
+    /** Whether this is the view of a read. A script that calls a write command then throws {@link NeedsEvaluator}. */
+    public abstract boolean isReadOnly();
 
     /** Whether the current operation has written. */
     public abstract boolean hasWritten();

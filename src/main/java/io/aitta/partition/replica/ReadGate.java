@@ -8,12 +8,14 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.AppliedRemovals;
 import io.aitta.kv.Queries;
+import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.RemovalHistory;
 import io.aitta.kv.WatermarkCheck;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeyLocked;
 import io.aitta.kv.space.LockedKeys;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.RequestWatch;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
@@ -243,6 +245,10 @@ public final class ReadGate {
             }
             outcomes.add(outcome);
             bytes += outcome.getSerializedSize();
+            if (gets.get(outcomes.size() - 1).hasAttempt() && !outcome.hasAttempt()) {
+                // The declined request may write, and the later requests of its connection must see that write.
+                break;
+            }
         } while (outcomes.size() < gets.size()
                 && bytes < SizeLimits.FIELDS_READ
                 && clock.nanos() - begun < TIME_SLICE_NANOS);
@@ -468,13 +474,17 @@ public final class ReadGate {
      * A replica's thread runs Redis commands one at a time, so that the RequestWatch can identify a command that hangs.
      */
     private Result readWatched(List<GetOperation> gets, ReadLevel level, Permission permission, long nowMillis) {
-        if (gets.size() != 1 || !gets.get(0).hasRedis()) {
+        var get = gets.size() == 1 ? gets.get(0) : GetOperation.getDefaultInstance();
+        if (!get.hasRedis() && !get.hasAttempt()) {
             return readFromStore(gets, level, permission, nowMillis);
         }
-        if (!watch.tryBegin(gets.get(0).getRedis())) {
-            var rejected = GetOutcome.newBuilder()
-                    .setRedis(Replies.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED));
-            return new Result(List.of(rejected.build()), progress.newestIndex(), permission.isLease);
+        if (!watch.tryBegin(get.hasAttempt() ? get.getAttempt().getOperation() : get.getRedis())) {
+            var rejected = get.hasAttempt()
+                    ? ReadAttempts.completed(Rejected.outcome(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED))
+                    : GetOutcome.newBuilder()
+                            .setRedis(Replies.error(ErrorReason.REQUEST_TOO_SLOW, RequestWatch.QUARANTINED))
+                            .build();
+            return new Result(List.of(rejected), progress.newestIndex(), permission.isLease);
         }
         try {
             return readFromStore(gets, level, permission, nowMillis);

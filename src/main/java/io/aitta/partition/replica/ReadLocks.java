@@ -62,6 +62,7 @@ final class ReadLocks {
         if (!isForCoordinator && !respectsLocks(level)) {
             return store.get(gets, nowMillis, LockedKeys.NONE, onSnapshot);
         }
+        boolean isAttempt = !gets.isEmpty() && gets.get(0).hasAttempt();
         while (true) {
             var before = applied();
             if (isForCoordinator
@@ -71,7 +72,7 @@ final class ReadLocks {
             boolean[] hasChanged = {false};
             var outcomes = store.get(
                     gets,
-                    nowMillis == 0 ? 0 : timeAfterWriteSets(nowMillis),
+                    nowMillis == 0 ? 0 : isAttempt ? timeAfterLog(nowMillis) : timeAfterWriteSets(nowMillis),
                     isForCoordinator ? LockedKeys.NONE : before,
                     () -> {
                         hasChanged[0] = !store.applyState().getLocks().equals(before.message());
@@ -88,10 +89,13 @@ final class ReadLocks {
      * has found expired must not reappear for a read.
      */
     long timeAfterWriteSets(long nowMillis) {
-        var applied = store.applyState();
-        long aheadMillis = applied.getTimestampMillis() - nowMillis;
-        boolean isRaised = applied.hasLocks() && aheadMillis > 0 && aheadMillis <= Evaluator.MAX_AHEAD_MILLIS;
-        return isRaised ? applied.getTimestampMillis() : nowMillis;
+        return store.applyState().hasLocks() ? timeAfterLog(nowMillis) : nowMillis;
+    }
+
+    /** The time that the evaluator would use. The clock of an earlier primary may have been ahead of this node's. */
+    private long timeAfterLog(long nowMillis) {
+        long loggedMillis = store.applyState().getTimestampMillis();
+        return loggedMillis - nowMillis > Evaluator.MAX_AHEAD_MILLIS ? nowMillis : Math.max(nowMillis, loggedMillis);
     }
 
     /** Whether a scan or a count of a state with these locks could miss a transaction that has been acknowledged. */

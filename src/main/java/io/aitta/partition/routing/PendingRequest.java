@@ -120,6 +120,8 @@ abstract class PendingRequest {
          */
         private static final int MAX_MERGED_KEYS = 32;
 
+        private static final int MAX_MERGED_ATTEMPT_BYTES = 8 << 10;
+
         /** The reads that were merged into this one; empty if this is a caller's own read. */
         final List<KeyRead> members = new ArrayList<>();
 
@@ -171,7 +173,16 @@ abstract class PendingRequest {
                     && first.keyCount() == 1
                     && level.equals(first.level)
                     && acceptsPart == first.acceptsPart
-                    && group.size() < MAX_MERGED_KEYS;
+                    && group.size() < MAX_MERGED_KEYS
+                    && mayShareMessage(gets.get(0), first.gets.get(0));
+        }
+
+        /** A script may be slow, so plain reads do not wait behind one. A large transaction fills a message by itself. */
+        private static boolean mayShareMessage(GetOperation one, GetOperation other) {
+            return one.hasAttempt() == other.hasAttempt()
+                    && (!one.hasAttempt()
+                            || Math.max(one.getSerializedSize(), other.getSerializedSize())
+                                    <= MAX_MERGED_ATTEMPT_BYTES);
         }
 
         /** Merges a group into one read, whose response completes each read of the group. */

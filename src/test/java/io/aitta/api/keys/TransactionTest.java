@@ -9,15 +9,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.OpenServer;
+import io.aitta.common.PartitionId;
+import io.aitta.common.Release;
 import io.aitta.proto.v1.Acknowledgement;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResult;
 import io.grpc.Status.Code;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -69,6 +73,33 @@ class TransactionTest {
         assertThat(stored.getVersion()).isEqualTo(response.getVersion());
         assertThat(stored.hasRemainingMillis()).isFalse();
         assertThat(response.getHeader().getPositions(0).getIndex()).isEqualTo(2);
+    }
+
+    @Test
+    void transactionsAndScriptsThatCannotWriteAreNotLogged() {
+        open.topology.publish(open.topology.current().toBuilder()
+                .setEpoch(open.topology.current().getEpoch() + 1)
+                .setClusterVersion(Release.CURRENT.maxVersion())
+                .build());
+        kv.set(set("{t}a", "1").build());
+        var read = transaction().addCompares(compare("{t}a", hasValue("1"))).addThenOperations(ofGet("{t}a"));
+        var script = ExecuteRequest.newBuilder().setTable(read.getTable());
+        List.of("EVAL_RO", "return redis.call('GET', KEYS[1])", "1", "{t}a")
+                .forEach(word -> script.addArguments(utf8(word)));
+
+        assertThat(kv.transaction(read.build()).getResults(0).getValue()).isEqualTo(utf8("1"));
+        assertThat(kv.execute(script.build()).getReply().getText()).isEqualTo(utf8("1"));
+        assertThat(writesToTable()).isOne();
+
+        // This could be the retry of a call that has written.
+        kv.execute(script.setArguments(0, utf8("EVAL")).build());
+        assertThat(writesToTable()).isEqualTo(2);
+    }
+
+    private long writesToTable() {
+        return open.partitions.writes.stream()
+                .filter(write -> !write.partition().equals(PartitionId.META))
+                .count();
     }
 
     @Test

@@ -15,6 +15,7 @@ import io.aitta.api.redis.Permissions;
 import io.aitta.api.redis.Services;
 import io.aitta.api.redis.Statistics;
 import io.aitta.api.redis.Waiter;
+import io.aitta.api.redis.WritingScripts;
 import io.aitta.api.redis.commands.CommandTable;
 import io.aitta.api.redis.push.FeedAccess;
 import io.aitta.api.redis.push.KeyspaceNotifications;
@@ -112,7 +113,7 @@ public final class RedisServer {
                 clients,
                 node.cursors(),
                 node.scripts(),
-                new FragmentSender(node.partitions(), node.routing(), tasks),
+                new FragmentSender(node.partitions(), node.routing(), tasks, new WritingScripts()),
                 subscriptions,
                 new KeyspaceNotifications(feeds, tasks, subscriptions),
                 new Tracking(feeds, tasks, node.admission().memory().limit()),

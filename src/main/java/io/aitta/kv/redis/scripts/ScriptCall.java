@@ -14,6 +14,7 @@ import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.collections.SortCommand;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.NeedsEvaluator;
 import io.aitta.kv.space.UsedKeys;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.Script;
@@ -82,7 +83,7 @@ public final class ScriptCall {
 
     /**
      * Registers EVALSHA and EVALSHA_RO. The node that receives EVAL turns it into EVALSHA, and attaches the script.
-     * Both commands are registered as writes, so read-only scripts run on the primary too. They count as SHRINK,
+     * Both commands are registered as writes, although a call may first be attempted as a read. They count as SHRINK,
      * because the check for a full disk is made for each command that the script calls.
      */
     public static void register(Registry registry) {
@@ -186,6 +187,9 @@ public final class ScriptCall {
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
         } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
             throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
+        }
+        if (!definition.isRead() && keys.isReadOnly()) {
+            throw new NeedsEvaluator(true);
         }
         if (definition.access() == DataCommand.Access.GROW) {
             keys.requireDiskSpace();

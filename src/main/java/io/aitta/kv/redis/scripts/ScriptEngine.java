@@ -10,6 +10,7 @@ import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.NeedsEvaluator;
 import io.aitta.lua.Limits;
 import io.aitta.lua.LuaFunction;
 import io.aitta.lua.LuaStack;
@@ -57,11 +58,11 @@ final class ScriptEngine {
     private LuaReplies replies;
 
     /**
-     * Set when a command of the running script needs a row that is not in memory; otherwise null. The script gets an
-     * ordinary Lua error instead of being aborted, because an aborted sandbox cannot be reused, and a new sandbox costs
-     * more than the disk read. Whatever the script then does is discarded, and this exception is thrown when it ends.
+     * Set when the running script must run again, because a command needs a row that is not in memory, or needs the
+     * evaluator; otherwise null. The script gets an ordinary Lua error instead of being aborted, because an aborted sandbox cannot be
+     * reused, and a new sandbox costs more than the second run. Whatever the script then does is discarded, and this exception is thrown when it ends.
      */
-    private RowReader.@Nullable NotCached miss;
+    private @Nullable RuntimeException rerun;
 
     /**
      * Runs a script. An error in the script becomes the reply, and the script's earlier writes remain, as in Redis. An
@@ -77,7 +78,7 @@ final class ScriptEngine {
         engine.sandbox.setExpendable(keys.isTrial());
         engine.sandbox.seedRandom(keys.random().nextLong());
         try {
-            return engine.runUnlessMiss(limitNanos);
+            return engine.runUnlessRerun(limitNanos);
         } catch (Limits.TimedOut timedOut) {
             throw keys.timeLimitExceeded();
         } finally {
@@ -86,15 +87,15 @@ final class ScriptEngine {
         }
     }
 
-    private RedisReply runUnlessMiss(long limitNanos) {
+    private RedisReply runUnlessRerun(long limitNanos) {
         RedisReply reply;
         try {
             reply = sandbox.run(limitNanos, this::evaluate);
         } catch (RuntimeException aborted) {
-            throw miss == null || aborted instanceof Invariant.Broken ? aborted : miss;
+            throw rerun == null || aborted instanceof Invariant.Broken ? aborted : rerun;
         }
-        if (miss != null) {
-            throw miss;
+        if (rerun != null) {
+            throw rerun;
         }
         return reply;
     }
@@ -135,7 +136,7 @@ final class ScriptEngine {
     private void release() {
         call = null;
         keys = null;
-        miss = null;
+        rerun = null;
         sandbox.setExpendable(false);
         if (!sandbox.isReusable() || !offerIdle(this)) {
             sandbox.close();
@@ -176,9 +177,9 @@ final class ScriptEngine {
     }
 
     private int command(LuaStack stack, boolean raisesErrors) {
-        if (miss != null) {
-            // The script has caught the error for the cache miss and calls another command, so abort it.
-            throw miss;
+        if (rerun != null) {
+            // The script has caught that error and calls another command, so abort it.
+            throw rerun;
         }
         RedisReply reply;
         try {
@@ -188,10 +189,10 @@ final class ScriptEngine {
                             definition == null ? command : definition.inProtocol(command, replies.isResp3()),
                             keys(),
                             stack::checkLimits);
-        } catch (RowReader.NotCached cold) {
-            miss = cold;
+        } catch (RowReader.NotCached | NeedsEvaluator mustRerun) {
+            rerun = mustRerun;
             stack.resize(0);
-            return raise(stack, cold.getMessage());
+            return raise(stack, mustRerun.getMessage());
         } catch (RedisException rejected) {
             reply = Replies.errorUnlessLimit(rejected);
         }

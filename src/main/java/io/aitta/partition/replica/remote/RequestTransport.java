@@ -113,7 +113,7 @@ public final class RequestTransport implements ReplicaRefs {
         var request = RequestCodec.decode(encoded, origin, clock.nanos());
         if (request instanceof Replica.Read read
                 && read.query() instanceof Query.Keys keys
-                && Iterables.all(keys.gets(), Queries::needsOnlyValue)) {
+                && Iterables.all(keys.gets(), get -> Queries.needsOnlyValue(get) || get.hasAttempt())) {
             network.executeForRequestOf(from, () -> readHere(partition, read, keys)
                     .ifPresentOrElse(origin::tell, () -> tellActor(partition, read)));
         } else {

@@ -284,15 +284,20 @@ final class ShellBank {
                 .thenAccept(then);
     }
 
-    private static boolean isUnknown(WriteReply reply) {
+    static boolean isUnknown(WriteReply reply) {
         return reply instanceof WriteReply.Unknown
                 || reply instanceof WriteReply.Done done
                         && done.decode().getRejected().getReason() == ErrorReason.OUTCOME_UNKNOWN;
     }
 
-    /** An empty outcome, unless the call has one. In the quiet phase, only a full queue may fail a call. */
+    /** An empty outcome, unless the call has one. */
+    static Outcome outcomeIn(WriteReply reply) {
+        return reply instanceof WriteReply.Done done ? done.decode() : Outcome.getDefaultInstance();
+    }
+
+    /** Like {@link #outcomeIn}. In the quiet phase, only a full queue may fail a call. */
     private Outcome outcomeOf(WriteReply reply) {
-        var outcome = reply instanceof WriteReply.Done done ? done.decode() : Outcome.getDefaultInstance();
+        var outcome = outcomeIn(reply);
         boolean isOverload = reply instanceof Rejection rejection && rejection.reason() == ErrorReason.OVERLOADED;
         if (mustSucceed && !outcome.hasRedis() && !isOverload) {
             world.failed(name + " was told in the quiet phase: " + reply + " " + outcome);

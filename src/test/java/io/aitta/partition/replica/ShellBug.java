@@ -44,7 +44,9 @@ enum ShellBug {
     /** A new primary starts without the locks that its predecessor has granted. */
     FAILOVER_LOSES_LOCKS(Kind.TRANSFER),
     /** The same, in a world without faults, where only moves change the primaries. */
-    MOVE_LOSES_LOCKS(null);
+    MOVE_LOSES_LOCKS(null),
+    /** Any replica serves the read attempt of a script that may write. */
+    SCRIPTS_READ_SECONDARIES(Kind.ISOLATION);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;

@@ -72,6 +72,12 @@ class ShellSimulationTest {
         });
     }
 
+    @Test
+    @Simulator(minSeeds = 2, weight = 2)
+    void scriptsThatWriteOnlySometimesAreStrictlySerializable() {
+        Seeds.each(seed -> run(seed, ShellBug.NONE, "scripts", true));
+    }
+
     /** Pekko's default circuit breaker would open after five failed recoveries, and stay open for a minute. */
     @Test
     void replicasCatchUpAfterManyOfThemFailedToOpenTheirBinlogs() {
@@ -129,12 +135,17 @@ class ShellSimulationTest {
 
     /** @return what happened */
     private List<String> run(long seed, ShellBug planted, String name) {
+        return run(seed, planted, name, planted == ShellBug.SCRIPTS_READ_SECONDARIES);
+    }
+
+    private List<String> run(long seed, ShellBug planted, String name, boolean hasScripts) {
         List<String> trace = new ArrayList<>();
         try (var world = new ShellWorld(seed, planted, directory.resolve(name + "-" + seed), trace::add)) {
             long variant = variantOf(seed, planted);
             world.hasColdReads = hasAll(variant, COLD_READS);
             world.distanceNanos = hasAll(variant, DISTANCE) ? MILLISECONDS.toNanos(6) : 0;
             world.hasMoves = hasAll(variant, MOVES);
+            world.hasScripts = hasScripts;
             world.run();
             return trace;
         } catch (AssertionError | RuntimeException broken) {

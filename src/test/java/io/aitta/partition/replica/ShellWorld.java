@@ -71,6 +71,7 @@ final class ShellWorld implements AutoCloseable {
     private final List<ShellClient> clients = new ArrayList<>();
     private final List<ShellQueue> queues = new ArrayList<>();
     private final List<ShellBank> banks = new ArrayList<>();
+    private final List<ShellScripts> scripts = new ArrayList<>();
 
     private final Consumer<String> trace;
     private final Set<String> versions = new HashSet<>();
@@ -95,6 +96,9 @@ final class ShellWorld implements AutoCloseable {
      * at {@link #SNAPSHOT_BYTES_PER_SECOND}.
      */
     long binlogBytes;
+
+    /** Whether {@link ShellScripts} run. A script's time is real, so a pause of the JVM can change the schedule of such a world. */
+    boolean hasScripts;
 
     /** Whether replicas keep moving from node to node. */
     boolean hasMoves;
@@ -152,6 +156,10 @@ final class ShellWorld implements AutoCloseable {
             nodes.values().forEach(node -> banks.add(new ShellBank(node, this)));
             banks.forEach(ShellBank::resume);
         }
+        if (hasScripts) {
+            nodes.values().forEach(node -> scripts.add(new ShellScripts(node, this)));
+            scripts.forEach(ShellScripts::resume);
+        }
     }
 
     private void causeTrouble() {
@@ -186,6 +194,7 @@ final class ShellWorld implements AutoCloseable {
     private void expectSuccess() {
         clients.forEach(ShellClient::expectSuccess);
         banks.forEach(ShellBank::expectSuccess);
+        scripts.forEach(ShellScripts::expectSuccess);
         burstUntilNanos = Long.MAX_VALUE;
         until(time.nanos() + 2 * BURST);
         await(
@@ -193,10 +202,12 @@ final class ShellWorld implements AutoCloseable {
                 QUIET_PHASE,
                 () -> clients.stream().allMatch(ShellClient::hasSucceeded)
                         && queues.stream().allMatch(ShellQueue::hasSucceeded)
-                        && banks.stream().allMatch(ShellBank::hasSucceeded));
+                        && banks.stream().allMatch(ShellBank::hasSucceeded)
+                        && scripts.stream().allMatch(ShellScripts::hasSucceeded));
         clients.forEach(ShellClient::stop);
         queues.forEach(ShellQueue::stop);
         banks.forEach(ShellBank::stop);
+        scripts.forEach(ShellScripts::stop);
         until(time.nanos() + QUIET_PHASE);
         clients.forEach(ShellClient::checkAllResponded);
         while (queues.stream().anyMatch(ShellQueue::isDraining)) {

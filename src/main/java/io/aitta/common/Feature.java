@@ -19,6 +19,12 @@ public enum Feature {
     /** The journal's segments are named {@code *.seg}. Release 0.4.0 finds only those named {@code *.log}. */
     SEGMENT_SUFFIX(5),
 
+    /** The log omits what a transaction or script writes and then discards: see {@code Change.is_superseded}. */
+    NET_EFFECTS(5),
+
+    /** HSCAN returns a page in scripts and over gRPC too, and a replica decides whether a hash is read in one page. */
+    HASH_PAGES(5),
+
     /** A table can be replaced by a load: the service {@code Loads}, with its log entries, seals and topology records. */
     LOADS(5);
 

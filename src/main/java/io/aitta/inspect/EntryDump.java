@@ -103,6 +103,9 @@ public record EntryDump(String partition, long row, long index, long term, Strin
 
     private static String describe(Change change) {
         String key = quoted(change.getKey());
+        if (change.getIsSuperseded()) {
+            return "notify of a superseded change of " + key;
+        }
         return switch (change.getKind()) {
             case SET -> "set " + key + " to " + change.getValue().size() + " bytes";
             case DELETE -> "delete " + key;

@@ -142,7 +142,7 @@ final class OperationRunner {
             throw new KeyLocked();
         }
         var outcome = outcomes.clear();
-        OperationType.of(operation).action().run(operation, keys, outcome);
+        keys.run(operation, outcome);
         if (operation.hasWait() && !keys.writes().ownChanges().isEmpty()) {
             // The last change is that of the source key. If the pop has deleted the key, the change has the
             // key's expiry time only as the time of the stale expiry index entry.

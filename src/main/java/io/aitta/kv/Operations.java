@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
+import io.aitta.common.Feature;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.redis.collections.BlockingPops;
 import io.aitta.kv.rows.KeySpan;
@@ -218,6 +219,15 @@ public final class Operations {
 
     public static boolean hasScript(Operation operation) {
         return operation.getRedis().getCommandsList().stream().anyMatch(RedisCommand::hasScript);
+    }
+
+    /** Whether an operation is a Redis transaction or script whose superseded changes may be left out of the log. */
+    static boolean logsNetEffect(Operation operation) {
+        var request = operation.getRedis();
+        return (request.getTransaction()
+                        || request.getCommandsCount() == 1
+                                && request.getCommands(0).hasScript())
+                && Feature.NET_EFFECTS.isEnabledAt(request.getTable().getClusterVersion());
     }
 
     /** The keys that an operation declares, without the watched ones. */

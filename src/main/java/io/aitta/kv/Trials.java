@@ -143,7 +143,7 @@ public record Trials(ApplyStateRecord applied, boolean announcesExpired, long no
 
     private static void write(Operation operation, WriteView keys) throws Rejected {
         keys.begin(Operations.maxBytes(operation));
-        OperationType.of(operation).action().run(operation, keys, Outcome.newBuilder());
+        keys.run(operation, Outcome.newBuilder());
     }
 
     private static Trial.End attempt(Attempt attempt) {

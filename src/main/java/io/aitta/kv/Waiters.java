@@ -464,7 +464,7 @@ final class Waiters {
             case DELETE -> !POP_EVENTS.contains(KeyspaceEvent.of(change));
             case FIELDS_CHANGED ->
                 KeyspaceEvent.of(change) == KeyspaceEvent.LTRIM
-                        && change.getFieldsCount() + change.getDeletedRangesCount() > 0;
+                        && (change.getIsSuperseded() || change.getFieldsCount() + change.getDeletedRangesCount() > 0);
             case SET -> true;
             case RANGE_DELETED -> new KeySpan(change.getKey(), change.getTo()).contains(key);
             default -> false;

@@ -189,6 +189,14 @@ final class WriteSet {
         return changes.subList(changesAtBegin, changes.size());
     }
 
+    /** Removes and returns the changes of the current operation, which still counts as a write, and keeps its removals. */
+    List<Change> takeOwnChanges() {
+        checkRunning();
+        var taken = List.copyOf(ownChanges());
+        ownChanges().clear();
+        return taken;
+    }
+
     // ---- the whole entry ---------------------------------------------------------------------------------------
 
     List<Change> changes() {

@@ -1,5 +1,7 @@
 package io.aitta.kv;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
@@ -12,11 +14,14 @@ import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.LiveImportState;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
+import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.Draft;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -25,11 +30,14 @@ import io.aitta.proto.record.v1.ChangeOrBuilder;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Following;
 import io.aitta.proto.record.v1.IndexChange;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Published;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TurnWrites;
 import io.aitta.proto.record.v1.WatchedKey;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -79,6 +87,9 @@ final class WriteView extends KeySpace {
 
     /** Whether the current operation has left out optional work, because its rows are not in memory. */
     private boolean hasYielded;
+
+    /** The drafts of the current operation. Null unless that operation logs only its {@link NetEffect}. */
+    private @Nullable Drafts drafts;
 
     private WriteView(
             MeteredRows rows,
@@ -142,6 +153,60 @@ final class WriteView extends KeySpace {
         writes.begin();
         rows().savepoint(maxBytes);
         hasYielded = false;
+    }
+
+    /** Runs an operation after {@link #begin}. If this method throws, the caller must roll back. */
+    void run(Operation operation, Outcome.Builder outcome) throws Rejected {
+        var own = Operations.logsNetEffect(operation) ? new Drafts(rows()) : null;
+        drafts = own;
+        try {
+            OperationType.of(operation).action().run(operation, this, outcome);
+        } finally {
+            drafts = null;
+        }
+        if (own != null && (own.hasHadAny() || writes.ownChanges().size() > 1)) {
+            var net = new NetEffect(writes.ownChanges());
+            if (own.hasHadAny() || net.isWorthwhile(rows().operationLogBytes())) {
+                rewrite(net, own.byPosition());
+            }
+        }
+    }
+
+    /**
+     * Logs the changes of the current operation anew: the superseded ones without their content, and the others with
+     * their drafts. The rows are written anew too, because they must be those that a replica derives from the log.
+     */
+    private void rewrite(NetEffect net, Map<Integer, Draft> remaining) {
+        var changes = writes.takeOwnChanges();
+        rows().rollBack();
+        forgetCachedRow();
+        var untouched = new HashSet<ByteString>();
+        for (int i = 0; i < changes.size(); i++) {
+            var change = changes.get(i);
+            var draft = remaining.get(i);
+            if (net.isSuperseded(i)) {
+                untouched.add(change.getKey());
+                log(NetEffect.eventsOf(change));
+            } else if (draft != null) {
+                rows().requireWritable(draft.bytes());
+                var complete = change.toBuilder();
+                draft.fields().accept(complete);
+                log(complete.build());
+            } else {
+                log(NetEffect.discardsValue(change) && untouched.remove(change.getKey()) ? ofOldValue(change) : change);
+            }
+        }
+    }
+
+    /** Makes a change discard the value that its key had before the operation, instead of a superseded value. */
+    private Change ofOldValue(Change discarding) {
+        var change = discarding.toBuilder().clearDroppedFields().clearDropsAllFields().clearStaleExpiryMillis();
+        if (discarding.getKind() == Change.Kind.SET) {
+            overwritten(change).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
+        } else {
+            row(change.getKey()).ifPresent(old -> dropFields(old, change.setStaleExpiryMillis(Expiry.dueMillis(old))));
+        }
+        return change.build();
     }
 
     void commit() {
@@ -241,19 +306,24 @@ final class WriteView extends KeySpace {
                 .setEvent(event.text())
                 .setValue(value)
                 .setExpiresAtMillis(expiresAtMillis);
-        if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
-            row(key).ifPresent(old -> {
-                // The old value does not count toward the read limit. Otherwise a large MSET would start to fail once
-                // its table is split or holds a collection, because a plain set reads the old value only then.
-                rows().exemptFromReadLimit(old.getValue().size());
-                overwrite(old, change);
-            });
-        }
+        overwritten(change).ifPresent(old -> overwrite(old, change));
         if (value.size() > Chunks.MAX_UNCHUNKED) {
             change.setFieldCount(Chunks.count(value.size()));
             mayHoldCollections = true;
         }
         add(change);
+    }
+
+    /** The row that a change of the kind SET overwrites; empty if there is none, or if the change does not depend on it. */
+    private Optional<StoredValue> overwritten(ChangeOrBuilder set) {
+        if (!mayHoldCollections && set.getExpiresAtMillis() == 0 && !announcesExpired) {
+            return Optional.empty();
+        }
+        var old = row(set.getKey());
+        // The old value does not count toward the read limit. Otherwise a large MSET would start to fail once its table
+        // is split or holds a collection, because a plain set reads the old value only then.
+        old.ifPresent(value -> rows().exemptFromReadLimit(value.getValue().size()));
+        return old;
     }
 
     /**
@@ -274,6 +344,22 @@ final class WriteView extends KeySpace {
         mayHoldCollections = true;
         rows().countLogged(-writes.dropSupersededMetadata(change.getKey()));
         add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));
+    }
+
+    @Override
+    public boolean takesDrafts() {
+        return drafts != null;
+    }
+
+    @Override
+    public void putDraft(Change.Builder change, Draft draft) {
+        putCollection(change);
+        requireNonNull(drafts).add(change.getKey(), writes.ownChanges().size() - 1, draft);
+    }
+
+    @Override
+    public RowReader rowsOf(ByteString key) {
+        return drafts == null ? rows() : drafts.rowsOf(key);
     }
 
     @Override
@@ -351,7 +437,7 @@ final class WriteView extends KeySpace {
 
     /** Deletes an entry of the expiry index that no longer belongs to its key. This does not count as a write. */
     void deleteStale(ExpiryEntry entry) {
-        log(Change.newBuilder().setKey(entry.key()).setStaleExpiryMillis(entry.expiresAtMillis()));
+        log(Change.newBuilder().setKey(entry.key()).setStaleExpiryMillis(entry.expiresAtMillis()).build());
     }
 
     /**
@@ -482,11 +568,10 @@ final class WriteView extends KeySpace {
 
     private void add(Change.Builder change) {
         writes.countAsWrite();
-        log(change);
+        log(change.build());
     }
 
-    private void log(Change.Builder builder) {
-        var change = builder.build();
+    private void log(Change change) {
         Invariant.check(
                 mayHoldCollections || change.getFieldCount() == 0 || change.getKind() == Change.Kind.EXPIRY_CHANGED,
                 "a change writes a collection, but the partition counts as having none");
@@ -494,5 +579,8 @@ final class WriteView extends KeySpace {
         rows().countLogged(CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));
         RowLayout.write(change, rows());
         writes.add(change);
+        if (drafts != null) {
+            drafts.follow(change);
+        }
     }
 }

@@ -54,6 +54,7 @@
  *   <li>Whether an operation waits for the disk: {@code Deferral}; which rows are loaded for it, {@code Trials}.
  *   <li>Which rows a log entry writes: {@code RowLayout}.
  *   <li>What a write logs: {@code WriteView}; what a rollback undoes, {@code WriteSet}.
+ *   <li>What a transaction or script need not log: {@code NetEffect}; where its temporary collections are, {@code Drafts}.
  *   <li>Which expired keys and fields one operation removes: {@code ExpiryRemoval}.
  *   <li>The time of an operation: {@code LogClock}.
  *   <li>Whether a key that Redis's WATCH found missing has existed since: {@code RemovalHistory}.

@@ -125,6 +125,7 @@ class WatchedKeysTest {
                 "set k 1, getdel k",
                 "set k 1, grpc-delete k",
                 "set k 1 + del k",
+                "setrange k 20000 x + del k",
                 "rpush k a, lpop k",
                 "rpush k a, ltrim k 1 0",
                 "sadd k a, smove k other a",

@@ -153,7 +153,7 @@ public final class Request extends Arguments {
         return reader.build();
     }
 
-    TableSettings tableSettings() {
+    public TableSettings tableSettings() {
         return table().redisSettings(services.limits());
     }
 

@@ -44,6 +44,10 @@ final class WatchEvents {
             var writes = entry.changes().getAppliedWrites();
             int position = 0;
             for (var change : entry.changes().getChangesList()) {
+                int inTurn = position++ - writes.getFirstChange();
+                if (change.getIsSuperseded()) {
+                    continue;
+                }
                 long size = change.getSerializedSize();
                 if (bytes > 0 && bytes + size > RESPONSE_BYTES) {
                     responses.add(response.build());
@@ -51,7 +55,6 @@ final class WatchEvents {
                     bytes = 0;
                 }
                 var event = event(partition, entry.index(), entry.changes(), change, form);
-                int inTurn = position++ - writes.getFirstChange();
                 boolean hasTurn = form != Form.ELEMENTS && inTurn >= 0 && inTurn < writes.getChanges();
                 response.addEvents(
                         hasTurn ? event.toBuilder().setTurn(turnOf(writes)).build() : event);

@@ -24,7 +24,7 @@ public final class EffectsCodec {
     /** The version of an entry that changes the locks of transactions across partitions, or a search index. */
     public static final int LOCKS_RECORD_VERSION = 9;
 
-    /** The version of an entry with a step of a load, or with a seal. */
+    /** The version of an entry with a step of a load, a seal, or a superseded change. */
     public static final int LOAD_RECORD_VERSION = 10;
 
     private EffectsCodec() {}
@@ -41,6 +41,9 @@ public final class EffectsCodec {
         int version = RECORD_VERSION;
         boolean changesIndex = false;
         for (var change : effects.getChangesList()) {
+            if (change.getIsSuperseded()) {
+                return effects.setRecordVersion(LOAD_RECORD_VERSION).build();
+            }
             changesIndex |= change.hasIndex();
             if (!change.getPackedRows().isEmpty() || change.getUnpackedFieldsCount() > 0) {
                 version = PACKED_RECORD_VERSION;

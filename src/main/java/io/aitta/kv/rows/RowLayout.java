@@ -91,6 +91,9 @@ public final class RowLayout {
     }
 
     public static void write(Change change, Writer rows) {
+        if (change.getIsSuperseded()) {
+            return;
+        }
         var key = change.getKey();
         if (change.getStaleExpiryMillis() != 0) {
             rows.delete(new ExpiryEntry(change.getStaleExpiryMillis(), key).rowKey());

@@ -138,6 +138,11 @@ public abstract class KeySpace {
         return requireNonNull(rows, "a view of values has no rows");
     }
 
+    /** Like {@link #rows}, for reading the elements of a collection, which may be in a {@link Draft}. */
+    public RowReader rowsOf(ByteString key) {
+        return rows();
+    }
+
     /** The slots that the partition owns; all of them in a view of values. */
     public SlotRange slots() {
         return rows == null ? SlotRange.ALL : rows.slots();
@@ -261,6 +266,16 @@ public abstract class KeySpace {
 
     /** Completes and logs a change of {@code Elements}. */
     public abstract void putCollection(Change.Builder change);
+
+    /** Whether the current operation may call {@link #putDraft}. */
+    public boolean takesDrafts() {
+        return false;
+    }
+
+    /** Like {@link #putCollection}, for a change that creates a collection, and whose rows are in the draft. */
+    public void putDraft(Change.Builder change, Draft draft) {
+        throw new IllegalStateException("a read has tried to store a collection");
+    }
 
     /**
      * Logs the deletion of a collection that a command has emptied.

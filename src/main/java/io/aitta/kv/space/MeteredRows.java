@@ -135,6 +135,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     private long busyNanosBeforeScript;
     private int rowsAtSavepoint;
 
+    /** The number of rows in the {@link Draft}s of the current operation. */
+    private int draftedRows;
+
     /** The extra time that the scripts of the current operation have earned: see {@link TimeLimit}. */
     private long earnedNanos;
 
@@ -273,6 +276,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         logBytesAtSavepoint = logBytes;
         busyNanosAtSavepoint = busyNanos;
         rowsAtSavepoint = batch.size();
+        draftedRows = 0;
         earnedNanos = 0;
         countsDiskTime = false;
         isReading = false;
@@ -388,7 +392,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     /** Called after each command of a script. Returns how much longer the script may run now, in nanoseconds. */
     long earnScriptTime() {
         long leftBefore = nanosLeft();
-        earnedNanos = Math.max(earnedNanos, timeLimit.earnedNanos(batch.size() - rowsAtSavepoint));
+        earnedNanos = Math.max(earnedNanos, timeLimit.earnedNanos(batch.size() - rowsAtSavepoint + draftedRows));
         timeLimit.watch().onEarned(earnedNanos);
         return nanosLeft() - leftBefore;
     }
@@ -412,6 +416,13 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         if (growthRejection.isPresent()) {
             throw new LimitExceeded(ErrorReason.DISK_FULL, growthRejection.get());
         }
+    }
+
+    /** Counts a {@link Draft} like written rows, or with negative numbers no longer counts it. */
+    public void countDrafted(int rows, long bytes) {
+        draftedRows += rows;
+        rowBytes += bytes;
+        requireWritable(rowBytes - rowBytesAtSavepoint);
     }
 
     public void countLogged(int bytes) {

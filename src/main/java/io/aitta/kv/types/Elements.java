@@ -11,6 +11,7 @@ import io.aitta.kv.rows.RowCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.Draft;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
@@ -116,7 +117,8 @@ public final class Elements {
         var stored = header != null ? header.getValue() : BigEndian.encode(keys.version(), GENERATION_BYTES);
         generation = stored.substring(0, Math.min(generationBytes, stored.size()));
         prefix = RowLayout.field(key, generation);
-        rows = writes.over(keys.rows());
+        // A new collection reads no other rows, and must not keep the draft that it replaces on the heap.
+        rows = writes.over(header == null ? keys.rows() : keys.rowsOf(key));
         if (header == null) {
             expiresAtMillis = keys.expiresAt(timeToLiveMillis);
             clear();
@@ -359,7 +361,7 @@ public final class Elements {
     private void write(ByteString name, byte[] row) {
         int bytes = prefix.length + name.size() + row.length + MeteredRows.ROW_OVERHEAD;
         writtenBytes += bytes;
-        hold(writtenBytes, bytes);
+        hold(isReplacement && keys.takesDrafts() ? Draft.countedBytes(writtenBytes) : writtenBytes, bytes);
         writes.put(rowKey(name), row);
         isChanged = true;
     }
@@ -446,21 +448,29 @@ public final class Elements {
                     .forEach((from, to) -> change.addDeletedRanges(
                             FieldRange.newBuilder().setFrom(storedName(from)).setTo(storedName(to))));
         }
-        var field = HashField.newBuilder();
-        writes.rows().forEach((rowKey, row) -> {
-            field.clear().setName(storedName(rowKey));
-            change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
-        });
         if (packed != null && !mayStayPacked()) {
             unpack();
         }
+        change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis);
+        if (packed == null && isReplacement && keys.takesDrafts()) {
+            keys.putDraft(change, new Draft(writes, writtenBytes, this::addWrittenFields));
+            return;
+        }
+        addWrittenFields(change);
         if (packed != null) {
             change.setPackedRows(packed.encode());
         } else if (unpacked != null) {
             addUnpackedFields(unpacked, change);
         }
-        keys.putCollection(
-                change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis));
+        keys.putCollection(change);
+    }
+
+    private void addWrittenFields(Change.Builder change) {
+        var field = HashField.newBuilder();
+        writes.rows().forEach((rowKey, row) -> {
+            field.clear().setName(storedName(rowKey));
+            change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
+        });
     }
 
     // ---- unpacking ----------------------------------------------------------------------------------------------

@@ -115,6 +115,12 @@ public final class HashValue {
         return fields - expired[0];
     }
 
+    /** Whether the hash has at most this many fields that have not expired. Cheaper than {@link #size}. */
+    public boolean hasAtMost(long count) {
+        long fields = rows.size() - 2 * expiring;
+        return fields <= count || hasExpiredFields() && fields - expiring <= count && size() <= count;
+    }
+
     public Optional<ByteString> get(ByteString name) {
         return isExpired(name) ? Optional.empty() : rows.get(valueRow(name));
     }

@@ -106,6 +106,40 @@ class SilentDifferencesTest extends RedisNodeFixture {
     }
 
     @Test
+    void aScanOfAHashContinuesInScriptsInTransactionsAndOutsideThem() {
+        eval("for i = 1, 600 do redis.call('hset', KEYS[1], i, i) end", "h");
+        var names = new ArrayList<Object>();
+        String cursor = "0";
+        int pages = 0;
+        do {
+            Object reply;
+            if (pages % 3 == 0) {
+                send(client, "MULTI", "HSCAN h " + cursor + " COUNT 100 NOVALUES");
+                expect(client, "OK", "QUEUED");
+                reply = ((List<?>) client.call("EXEC")).get(0);
+            } else if (pages % 3 == 1) {
+                reply = eval("return redis.call('hscan', KEYS[1], " + cursor + ", 'count', 100, 'novalues')", "h");
+            } else {
+                reply = client.call("HSCAN", "h", cursor, "COUNT", "100", "NOVALUES");
+            }
+            cursor = (String) ((List<?>) reply).get(0);
+            names.addAll((List<?>) ((List<?>) reply).get(1));
+            pages++;
+        } while (!cursor.equals("0"));
+
+        assertThat(pages).isEqualTo(6);
+        assertThat(names).hasSize(600).doesNotHaveDuplicates();
+    }
+
+    @Test
+    void aTemporaryKeyHasAllItsNotifications() {
+        eval("for i = 1, 200 do redis.call('zadd', KEYS[1], i, i) end", "{k}z");
+        var events = subscribeToKey();
+        eval("redis.call('zunionstore', 'k', 1, '{k}z') redis.call('expire', 'k', 9) redis.call('del', 'k')", "k");
+        expectEvents(events, "zunionstore", "expire", "del");
+    }
+
+    @Test
     void anExpiryTimeInThePastDeletesAndKeepttlChangesNoExpiry() {
         var events = subscribeToKey();
         send(client, "SET k 1 EX 100", "SET k 2 KEEPTTL", "EXPIRE k 0", "SET k 3", "GETEX k PXAT 5", "INCR k");

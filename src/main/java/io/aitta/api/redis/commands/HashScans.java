@@ -7,24 +7,29 @@ import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.Plan;
 import io.aitta.api.redis.Reply;
 import io.aitta.api.redis.Request;
+import io.aitta.common.Feature;
 import io.aitta.kv.DataCommands;
 import io.aitta.kv.redis.ScanOptions;
+import io.aitta.kv.redis.collections.FieldCursors;
+import io.aitta.kv.redis.collections.HashCommands;
 import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
  * The HSCAN command. Its cursors need the node's {@link Cursors}, which a replica cannot use, so it is implemented here
- * by reading pages of HGETALL or HKEYS.
+ * by reading pages of HGETALL or HKEYS. A transaction cannot wait for the position of another node, so a scan that begins
+ * in a transaction has {@link FieldCursors}, as in a script. The data command continues such scans.
  */
 public final class HashScans {
     private static final long DEFAULT_PAGE = 10;
     private static final int LARGEST_PAGE = 10_000;
 
-    /** Redis returns a hash of up to this many fields in one page, whatever the COUNT, and programs rely on that. */
-    private static final int SMALL_HASH = 512;
-
     private HashScans() {}
+
+    private static boolean hasPages(Request request) {
+        return Feature.HASH_PAGES.isEnabledAt(request.tableSettings().getClusterVersion());
+    }
 
     private static CommandPlanner read(Request request, boolean withValues) {
         return new CommandPlanner(
@@ -35,7 +40,11 @@ public final class HashScans {
         var options = ScanOptions.read(request, 3, true);
         String scope = request.client.table() + '\0' + request.text(1);
         var services = request.services;
-        var found = services.cursors().find(scope, ScanOptions.cursor(request, 2), !request.isQueued());
+        long cursor = ScanOptions.cursor(request, 2);
+        if (hasPages(request) && (FieldCursors.isIssuedHere(cursor) || request.isQueued() && cursor == 0)) {
+            return CommandPlanner.plan(request, DataCommands.named("hscan"));
+        }
+        var found = services.cursors().find(scope, cursor, !request.isQueued());
         if (found.isDone()) {
             return scan(request, options, scope, found.join());
         }
@@ -51,7 +60,8 @@ public final class HashScans {
 
     private static Plan.Keyed scan(Request request, ScanOptions options, String scope, Cursors.Position from) {
         int count = (int) Math.min(options.count(DEFAULT_PAGE), LARGEST_PAGE);
-        int toRead = from.after() == null ? Math.max(count, SMALL_HASH) : count;
+        // A replica of release 0.4.0 does not enlarge the page of a small hash by itself.
+        int toRead = from.after() == null && !hasPages(request) ? Math.max(count, HashCommands.SMALL_HASH) : count;
         return new Plan.Keyed(List.of(read(request, !options.namesOnly()).page(from.after(), toRead)), replies -> {
             var page = replies.get(0);
             var texts = Lists.transform(page.getElementsList(), RedisReply::getText);

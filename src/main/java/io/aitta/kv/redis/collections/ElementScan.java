@@ -3,6 +3,7 @@ package io.aitta.kv.redis.collections;
 import static io.aitta.kv.redis.DataCommand.Access.READ;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Glob;
@@ -24,9 +25,9 @@ import java.util.stream.Stream;
 
 /**
  * One page of SSCAN, ZSCAN or HSCAN. The cursors of SSCAN and ZSCAN are positions in the collection, so no node has to
- * remember them. A position in a hash is a field name, which does not fit into a numeric cursor. So the Redis port has
- * an HSCAN of its own, which remembers the name for each cursor. The HSCAN of this class, which scripts and gRPC use,
- * returns all matches at once.
+ * remember them. A position in a hash is a field name, which does not fit into a numeric cursor. The HSCAN of this
+ * class, which scripts, transactions and gRPC use, has {@link FieldCursors} for that. The Redis port has an HSCAN of its
+ * own, which can ask other nodes for the name.
  */
 public final class ElementScan {
     private static final long DEFAULT_COUNT = 10;
@@ -58,11 +59,21 @@ public final class ElementScan {
     }
 
     private RedisReply hash(KeySpace keys) throws Rejected {
-        HashCommands.open(call, keys)
-                .visit(
-                        ByteString.EMPTY,
-                        (name, value) -> options.namesOnly() ? add(keys, name) : add(keys, name, value));
-        return reply(0);
+        var hash = HashCommands.open(call, keys);
+        boolean hasPages = Feature.HASH_PAGES.isEnabledAt(call.table().getClusterVersion());
+        var start = FieldCursors.resolve(keys, call.bytes(1), hash, hasPages ? cursor : 0);
+        boolean isSmall = cursor == 0 && HashCommands.isSmall(hash);
+        long[] next = {0};
+        hash.visit(start.from(), (name, value) -> {
+            if (hasPages && isFull(isSmall)) {
+                next[0] = FieldCursors.issue(call.bytes(1), new FieldCursors.Position(name, start.restarts()));
+                return false;
+            }
+            // The value counts even if the reply leaves it out, because it was read.
+            visitedBytes += value.size();
+            return options.namesOnly() ? add(keys, name) : add(keys, name, value);
+        });
+        return reply(next[0]);
     }
 
     private RedisReply set(KeySpace keys) throws Rejected {

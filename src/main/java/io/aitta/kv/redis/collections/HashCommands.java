@@ -32,6 +32,8 @@ import java.util.function.LongFunction;
 
 /** Commands on hashes. */
 public final class HashCommands {
+    /** Redis scans a hash of up to this many fields in one page, whatever the COUNT, and programs rely on that. */
+    public static final int SMALL_HASH = 512;
 
     private HashCommands() {}
 
@@ -59,6 +61,10 @@ public final class HashCommands {
 
     static HashValue open(Invocation call, KeySpace keys) throws Rejected {
         return new HashValue(call.open(keys, 1, ValueType.VALUE_TYPE_HASH));
+    }
+
+    static boolean isSmall(HashValue hash) {
+        return hash.hasAtMost(SMALL_HASH);
     }
 
     private static Optional<ByteString> field(Invocation call, KeySpace keys) throws Rejected {
@@ -102,7 +108,13 @@ public final class HashCommands {
                     ? fields.add(Replies.bulk(name), Replies.bulk(value))
                     : fields.add(Replies.bulk(withNames ? name : value));
             var from = call.cursor() == null ? ByteString.EMPTY : Elements.after(call.cursor());
-            open(call, keys).visit(from, call.pageSize() == 0 ? add : page(call.pageSize(), reply, add));
+            var hash = open(call, keys);
+            if (call.pageSize() == 0) {
+                hash.visit(from, add);
+            } else {
+                boolean isOnePage = call.cursor() == null && isSmall(hash);
+                hash.visit(from, page(isOnePage ? SMALL_HASH : call.pageSize(), reply, add));
+            }
             return fields.build();
         };
     }

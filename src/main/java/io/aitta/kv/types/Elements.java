@@ -62,6 +62,9 @@ public final class Elements {
     /** Each tombstone repeats the key, so fewer rows are deleted one by one if the key has more than 1 KiB. */
     static final int FEW_ROWS_KEY_BYTES = FEW_ROWS << 10;
 
+    /** Looking up a row costs about as much as iterating over this many rows. */
+    public static final int STEPS_PER_LOOKUP = 6;
+
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
     private final KeySpace keys;
@@ -253,6 +256,34 @@ public final class Elements {
             return Optional.ofNullable(packed.get(packedName(name)));
         }
         return Optional.ofNullable(rows.get(rowKey(name))).map(this::valueIn);
+    }
+
+    /**
+     * Like {@link #get} for each name, by one iteration from the first name to the last. That is several times faster if
+     * few other rows lie between the names. Otherwise the iteration stops early, and the rest is looked up.
+     *
+     * @param names at least one, distinct and in ascending order
+     */
+    List<Optional<ByteString>> getAll(List<ByteString> names) {
+        var values = new ArrayList<Optional<ByteString>>(names.size());
+        long[] stepsLeft = {(long) STEPS_PER_LOOKUP * names.size()};
+        boolean isStopped = visit(names.get(0), after(names.get(names.size() - 1)), false, (name, value) -> {
+            int order;
+            while ((order = ORDER.compare(names.get(values.size()), name)) < 0) {
+                values.add(Optional.empty());
+            }
+            if (order == 0) {
+                values.add(Optional.of(value));
+            } else {
+                // Lookups would not have read this row, so the row must not make the operation fail.
+                keys.rows().exemptFromReadLimit(prefix.length + name.size() + value.size());
+            }
+            return --stepsLeft[0] > 0 && values.size() < names.size();
+        });
+        while (values.size() < names.size()) {
+            values.add(isStopped ? get(names.get(values.size())) : Optional.empty());
+        }
+        return values;
     }
 
     /** Visits all rows in the order of their names. */

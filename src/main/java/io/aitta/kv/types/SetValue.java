@@ -1,9 +1,11 @@
 package io.aitta.kv.types;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.space.KeyspaceEvent;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -39,6 +41,15 @@ public final class SetValue {
 
     public boolean contains(ByteString member) {
         return rows.get(MEMBER.concat(member)).isPresent();
+    }
+
+    /**
+     * Like {@link #contains} for each member: see {@link Elements#getAll}.
+     *
+     * @param members at least one, in the order of {@link #visit}
+     */
+    public List<Boolean> containsEach(List<ByteString> members) {
+        return Lists.transform(rows.getAll(members.stream().map(MEMBER::concat).toList()), Optional::isPresent);
     }
 
     public ByteString get(long number) {

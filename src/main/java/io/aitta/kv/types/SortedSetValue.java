@@ -100,6 +100,16 @@ public final class SortedSetValue {
         return rows.get(memberName(member)).map(score -> Scores.decode(score, 0));
     }
 
+    /**
+     * Like {@link #score} for each member: see {@link Elements#getAll}.
+     *
+     * @param members at least one, in the order of {@link #visitByHash}
+     */
+    public List<Optional<Double>> scores(List<ByteString> members) {
+        var names = members.stream().map(SortedSetValue::memberName).toList();
+        return Lists.transform(rows.getAll(names), found -> found.map(score -> Scores.decode(score, 0)));
+    }
+
     // ---- ranges -------------------------------------------------------------------------------------------------
 
     public static Window byScore(double min, boolean excludesMin, double max, boolean excludesMax) {

@@ -13,6 +13,7 @@ import com.google.common.primitives.Longs;
  * and is wasted if no read returns to the same place before the next write-back. So a collection pays for its loads
  * with credit: eight reads from memory earn one load, and so do 64 reads from RocksDB. A frequently read place, such as
  * the head of a queue, then earns its own loads, while reads at random places cause few loads.
+ * A read that has stepped over many tombstones costs more than a load, so the next read from that place needs no credit.
  *
  * <p>Collections share a fixed number of counters by their hash, so a collection that is rarely read takes no memory.
  * Thread-safe without locks, because a lost update does no harm.
@@ -30,6 +31,9 @@ class CacheAdmission {
     private static final int MAX_CREDIT = 8 * LOAD_COST;
 
     private static final int ROWS_AHEAD = 64;
+
+    /** Stepping over this many tombstones takes about as long as a load. */
+    private static final int MANY_TOMBSTONES = 512;
 
     /**
      * A larger cache remembers more misses, and so admits rows that are read less often. The default of 128 MiB gets
@@ -51,6 +55,9 @@ class CacheAdmission {
     private static final int FINGERPRINT_MASK = ~(SECOND_CHANCE | MISS_COUNT_MASK);
 
     private final int[] credits = new int[COUNTERS];
+
+    /** The hashes of the places from which the last read has stepped over {@link #MANY_TOMBSTONES}. */
+    private final int[] slowStarts = new int[COUNTERS];
 
     /** Each slot has the hash of a row that missed there, {@link #SECOND_CHANCE}, and the number of the row's misses. */
     private final int[] recentMisses;
@@ -95,6 +102,21 @@ class CacheAdmission {
         boolean isAdmitted = credit >= LOAD_COST;
         credits[counter] = isAdmitted ? credit - LOAD_COST : credit;
         return isAdmitted;
+    }
+
+    /** Records how many tombstones a range read from this row key on has stepped over. */
+    final void recordTombstones(RowCache.Key start, long count) {
+        if (count >= MANY_TOMBSTONES) {
+            slowStarts[counterOf(start)] = start.hashCode();
+        } else if (hasManyTombstones(start)) {
+            slowStarts[counterOf(start)] = 0;
+        }
+    }
+
+    /** Whether a range read from this row key on should load the range, whatever the credit of its collection. */
+    final boolean hasManyTombstones(RowCache.Key start) {
+        int hash = start.hashCode();
+        return slowStarts[Math.floorMod(hash, COUNTERS)] == hash;
     }
 
     /** The most rows that a load reads beyond those that were asked for. Tests override this. */

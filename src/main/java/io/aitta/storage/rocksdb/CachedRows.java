@@ -16,6 +16,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
@@ -420,11 +421,15 @@ class CachedRows {
                 return isStopped;
             }
         }
-        if (!cache.admission.admitsRange(key)) {
-            return stored.visit(rest.from(), rest.to(), reverse, visitor);
+        var uncached = rest;
+        var start = new Key(id, reverse ? rest.to() : rest.from());
+        LongConsumer tombstones = count -> cache.admission.recordTombstones(start, count);
+        if (!cache.admission.hasManyTombstones(start) && !cache.admission.admitsRange(key)) {
+            return stored.countingTombstones(
+                    () -> stored.visit(uncached.from(), uncached.to(), reverse, visitor), tombstones);
         }
         var load = new RangeLoad(stored, collection, cache.admission.rowsAhead());
-        boolean isStopped = load.visit(rest, reverse, visitor);
+        boolean isStopped = stored.countingTombstones(() -> load.visit(uncached, reverse, visitor), tombstones);
         load.result().ifPresent(loaded -> keep(at, key, loaded));
         return isStopped;
     }

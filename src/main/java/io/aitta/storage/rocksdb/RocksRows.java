@@ -5,8 +5,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.Holder;
+import org.rocksdb.PerfLevel;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.ReadTier;
 import org.rocksdb.RocksDBException;
@@ -153,6 +156,27 @@ final class RocksRows implements RowReader {
             }
         };
         return engine.guard().call("read rows", () -> readsOnlyCaches() ? fromCaches(visit) : visit.with(options));
+    }
+
+    /** Runs visits on this thread, returns their result, and reports how many tombstones they have stepped over. */
+    boolean countingTombstones(BooleanSupplier visits, LongConsumer tombstones) {
+        return engine.guard().call("read rows", () -> {
+            // The counters and the perf level belong to the thread: see FileReadTimer.
+            var counters = engine.db().getPerfContext();
+            long before = counters.getInternalDeleteSkippedCount();
+            boolean enables = engine.db().getPerfLevel() == PerfLevel.DISABLE;
+            if (enables) {
+                engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
+            }
+            try {
+                return visits.getAsBoolean();
+            } finally {
+                if (enables) {
+                    engine.db().setPerfLevel(PerfLevel.DISABLE);
+                }
+                tombstones.accept(counters.getInternalDeleteSkippedCount() - before);
+            }
+        });
     }
 
     /**

@@ -29,6 +29,42 @@ class CollectionsTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"sadd,#,sinter a b,sdiff a b", "zadd,# #,zinter 2 a b,zdiff 2 a b"})
+    void largeSetsOfSimilarSizesAreMergedWithFewLookups(String add, String template, String inter, String diff) {
+        fill(add + " a", template + "0", 1_500);
+        fill(add + " b", template, 3_000);
+        var members = IntStream.range(0, 1_500).mapToObj(i -> i + "0").toList();
+        redis.state.reads = 0;
+
+        assertThat(redis.list(inter)).containsExactlyInAnyOrderElementsOf(members.subList(1, 300));
+        assertThat(redis.list(diff)).hasSize(1_201).doesNotContainAnyElementsOf(members.subList(1, 300));
+        assertThat(redis.state.reads).isLessThan(1_000);
+    }
+
+    @Test
+    void aMergeLooksUpTheMembersBehindALongRunOfOthers() {
+        fill("sadd a", "m#", 1_100);
+        fill("sadd b", "m#", 1_050);
+        fill("sadd b", "m0-#", 2_000);
+
+        assertThat(redis.call("sintercard 2 a b")).isEqualTo(1_050L);
+    }
+
+    @Test
+    void aMergeAggregatesScoresAndStopsAtTheLimit() {
+        fill("zadd a", "# #", 1_100);
+        fill("zadd b", "1 #", 1_200);
+        fill("sadd s", "#", 1_050);
+
+        assertThat(redis.call("zinterstore d 2 a b weights 2 3")).isEqualTo(1_100L);
+        assertThat(redis.call("zscore d 1000")).isEqualTo("2003");
+        assertThat(redis.call("zintercard 3 a b s")).isEqualTo(1_050L);
+        redis.state.readBytes = 0;
+        assertThat(redis.call("zintercard 2 a b limit 20")).isEqualTo(20L);
+        assertThat(redis.state.readBytes).isLessThan(2_000);
+    }
+
+    @ParameterizedTest
     @CsvSource({
         "rpush k,#,lrange k 1 -2,198",
         "sadd k,#,smembers k,200",

@@ -242,6 +242,30 @@ class RowCacheTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "hset, # v, hdel, hscan q 0",
+        "hset, # v, hdel, hrandfield q",
+        "sadd, #, srem, smembers q",
+        "zadd, 0 #, zrem, zscan q 0 count 100"
+    })
+    void repeatedReadsStepOverTheTombstonesOfAMassDeletionTwice(String add, String element, String remove, String read) {
+        var replica = open(NEVER);
+        fill(replica, add, element, 3_000);
+        fill(replica, remove, "#", 2_800);
+        replica.view().close();
+        var get = List.of(Commands.read(Commands.command((Object[]) read.split(" "))));
+        engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
+        try {
+            engine.db().getPerfContext().reset();
+            IntStream.range(0, 20).forEach(i -> replica.get(get, 1));
+            assertThat(engine.db().getPerfContext().getInternalDeleteSkippedCount())
+                    .isBetween(1_000L, 3 * 2_800L);
+        } finally {
+            engine.db().setPerfLevel(PerfLevel.DISABLE);
+        }
+    }
+
     @Test
     void aLoadReadsNothingAheadFromASlowDiskAndRowsOnTheDiskNeverLookAbsent() {
         String padding = "x".repeat(1_000);

@@ -163,21 +163,39 @@ public final class SetCommands {
             return new Operands(operator, sets);
         }
 
-        /**
-         * Visits the members from {@code first} on that may be in the result: those of all sets for a union, and
-         * otherwise those of the first set.
-         */
-        void visitCandidates(ByteString first, Predicate<ByteString> visitor) {
-            sets.subList(0, operator == Operator.UNION ? sets.size() : 1).forEach(set -> set.visit(first, visitor));
+        /** Visits the members of each set from {@code first} on. */
+        void visitEach(ByteString first, Predicate<ByteString> visitor) {
+            sets.forEach(set -> set.visit(first, visitor));
         }
 
-        boolean accepts(ByteString candidate) {
-            var others = sets.subList(1, sets.size()).stream();
-            return switch (operator) {
-                case INTERSECTION -> others.allMatch(set -> set.contains(candidate));
-                case DIFFERENCE -> others.noneMatch(set -> set.contains(candidate));
-                case UNION -> true;
-            };
+        /** Visits the members of the result. In a union, a member is visited once for each set that contains it. */
+        void visitResult(Predicate<ByteString> visitor) {
+            if (operator == Operator.UNION || sets.size() == 1) {
+                visitEach(ByteString.EMPTY, visitor);
+                return;
+            }
+            Candidates.<ByteString>inBatches(
+                    candidates -> sets.get(0).visit(ByteString.EMPTY, candidates),
+                    ByteString::size,
+                    batch -> accepted(batch).stream().allMatch(visitor));
+        }
+
+        private List<ByteString> accepted(List<ByteString> candidates) {
+            var remaining = candidates;
+            for (int i = 1; i < sets.size() && !remaining.isEmpty(); i++) {
+                var set = sets.get(i);
+                List<Boolean> isContained = Candidates.areMerged(sets.get(0).size(), set.size())
+                        ? set.containsEach(remaining)
+                        : Lists.transform(remaining, set::contains);
+                var kept = new ArrayList<ByteString>();
+                for (int at = 0; at < remaining.size(); at++) {
+                    if (isContained.get(at) == (operator == Operator.INTERSECTION)) {
+                        kept.add(remaining.get(at));
+                    }
+                }
+                remaining = kept;
+            }
+            return remaining;
         }
     }
 
@@ -185,8 +203,7 @@ public final class SetCommands {
         return keys -> {
             var operands = Operands.of(call, keys, 1, call.size(), operator);
             var members = new Aggregate(call, Replies.set());
-            operands.visitCandidates(
-                    ByteString.EMPTY, member -> !operands.accepts(member) || members.add(Replies.bulk(member)));
+            operands.visitResult(member -> members.add(Replies.bulk(member)));
             return inRedisOrder(members.build());
         };
     }
@@ -228,7 +245,7 @@ public final class SetCommands {
             var members = new Aggregate(call, Replies.set());
             for (var from = ByteString.EMPTY; from != null; ) {
                 var pass = new SmallestMembers();
-                operands.visitCandidates(from, pass);
+                operands.visitEach(from, pass);
                 pass.members.forEach(member -> members.add(Replies.bulk(member)));
                 from = pass.next;
             }
@@ -266,10 +283,8 @@ public final class SetCommands {
         return keys -> {
             var operands = Operands.of(call, keys, 2, call.size(), operator);
             var result = new SetValue(call.replace(keys, 1, VALUE_TYPE_SET));
-            operands.visitCandidates(ByteString.EMPTY, member -> {
-                if (operands.accepts(member)) {
-                    result.add(member);
-                }
+            operands.visitResult(member -> {
+                result.add(member);
                 return true;
             });
             result.save(operator.storeEvent);
@@ -287,7 +302,7 @@ public final class SetCommands {
         return keys -> {
             var operands = Operands.of(call, keys, 2, options, Operator.INTERSECTION);
             long[] count = {0};
-            operands.visitCandidates(ByteString.EMPTY, member -> !operands.accepts(member) || ++count[0] != limit);
+            operands.visitResult(member -> ++count[0] != limit);
             return Replies.integer(count[0]);
         };
     }

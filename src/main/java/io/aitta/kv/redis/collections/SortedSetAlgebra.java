@@ -18,6 +18,7 @@ import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.SetValue;
 import io.aitta.kv.types.SortedSetValue;
 import io.aitta.kv.types.SortedSetValue.Entry;
 import io.aitta.proto.v1.RedisReply;
@@ -25,13 +26,11 @@ import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
-import java.util.function.Consumer;
 import java.util.function.DoubleBinaryOperator;
-import java.util.function.Function;
 import java.util.function.Predicate;
 
 /** Unions, intersections and differences of sorted sets. A set counts as a sorted set whose scores are all 1. */
@@ -57,8 +56,64 @@ public final class SortedSetAlgebra implements Action {
         COUNT
     }
 
-    private record Operand(
-            long size, double weight, Function<ByteString, Optional<Double>> score, Consumer<Predicate<Entry>> visit) {}
+    private interface Operand {
+        long size();
+
+        double weight();
+
+        /** @param isMerged whether to visit the members in the order that {@link #scores} needs for a merge */
+        void visit(boolean isMerged, Predicate<Entry> visitor);
+
+        /** @param isMerged see {@link Candidates#areMerged} */
+        List<Optional<Double>> scores(List<ByteString> members, boolean isMerged);
+    }
+
+    private record OfSet(SetValue set, double weight) implements Operand {
+        @Override
+        public long size() {
+            return set.size();
+        }
+
+        @Override
+        public void visit(boolean isMerged, Predicate<Entry> visitor) {
+            set.visit(ByteString.EMPTY, member -> visitor.test(new Entry(member, 1)));
+        }
+
+        @Override
+        public List<Optional<Double>> scores(List<ByteString> members, boolean isMerged) {
+            List<Boolean> found = isMerged ? set.containsEach(members) : Lists.transform(members, set::contains);
+            return Lists.transform(found, isFound -> isFound ? Optional.of(1.0) : Optional.empty());
+        }
+    }
+
+    private record OfSortedSet(SortedSetValue set, double weight) implements Operand {
+        @Override
+        public long size() {
+            return set.size();
+        }
+
+        @Override
+        public void visit(boolean isMerged, Predicate<Entry> visitor) {
+            if (isMerged) {
+                set.visitByHash(0, visitor);
+            } else {
+                set.visit(SortedSetValue.ALL, visitor);
+            }
+        }
+
+        @Override
+        public List<Optional<Double>> scores(List<ByteString> members, boolean isMerged) {
+            return isMerged ? set.scores(members) : Lists.transform(members, set::score);
+        }
+    }
+
+    /** Comparable, so that members which were chosen to collide in a hash map still take logarithmic time. */
+    private record Member(ByteString bytes) implements Comparable<Member> {
+        @Override
+        public int compareTo(Member other) {
+            return Elements.ORDER.compare(bytes, other.bytes);
+        }
+    }
 
     private final Invocation call;
     private final Operator operator;
@@ -140,14 +195,11 @@ public final class SortedSetAlgebra implements Action {
         }
         if (output == Output.COUNT) {
             long[] count = {0};
-            operands.get(0)
-                    .visit()
-                    .accept(entry -> scoreInResult(entry, operands).isEmpty() || ++count[0] != limit);
+            visitResult(operands, entry -> ++count[0] != limit);
             return Replies.integer(count[0]);
         }
-        var entries = combine(operands).entrySet().stream()
-                .map(scored -> new Entry(scored.getKey(), scored.getValue()))
-                .sorted(Entry.ORDER);
+        var entries = combine(operands);
+        entries.sort(Entry.ORDER);
         if (output == Output.REPLY) {
             var reply = withScores ? Replies.pairs() : Replies.array();
             entries.forEach(entry -> reply.addAllElements(List.of(SortedSetCommands.elements(entry, withScores))));
@@ -161,54 +213,83 @@ public final class SortedSetAlgebra implements Action {
 
     private Operand open(KeySpace keys, int position, double weight) throws Rejected {
         call.holdOperand(keys, position);
-        if (keys.get(call.bytes(position)).map(ValueTypes::of).orElse(null) == ValueType.VALUE_TYPE_SET) {
-            var set = SetCommands.open(call, keys, position);
-            return new Operand(
-                    set.size(),
-                    weight,
-                    member -> set.contains(member) ? Optional.of(1.0) : Optional.empty(),
-                    visitor -> set.visit(ByteString.EMPTY, member -> visitor.test(new Entry(member, 1))));
-        }
-        var set = SortedSetCommands.open(call, keys, position);
-        return new Operand(set.size(), weight, set::score, visitor -> set.visit(SortedSetValue.ALL, visitor));
+        return keys.get(call.bytes(position)).map(ValueTypes::of).orElse(null) == ValueType.VALUE_TYPE_SET
+                ? new OfSet(SetCommands.open(call, keys, position), weight)
+                : new OfSortedSet(SortedSetCommands.open(call, keys, position), weight);
     }
 
-    private Map<ByteString, Double> combine(List<Operand> operands) {
-        var scores = new TreeMap<ByteString, Double>(Elements.ORDER);
-        for (var group : operator == Operator.UNION ? Lists.partition(operands, 1) : List.of(operands)) {
-            group.get(0).visit().accept(entry -> {
-                var member = entry.member();
-                scoreInResult(entry, group)
-                        .ifPresent(score -> scores.merge(
-                                scores.containsKey(member) ? member : call.hold(member),
-                                score,
-                                aggregate::applyAsDouble));
+    /** The entries of the result, in any order. */
+    private List<Entry> combine(List<Operand> operands) {
+        var entries = new ArrayList<Entry>();
+        if (operator != Operator.UNION) {
+            visitResult(operands, entry -> entries.add(held(entry)));
+            return entries;
+        }
+        // The list keeps the order by score of each operand, which saves most of the work of sorting it.
+        var positions = new HashMap<Member, Integer>();
+        for (var operand : operands) {
+            visitResult(List.of(operand), entry -> {
+                Integer at = positions.putIfAbsent(new Member(entry.member()), entries.size());
+                if (at == null) {
+                    entries.add(held(entry));
+                } else {
+                    var old = entries.get(at);
+                    entries.set(at, new Entry(old.member(), aggregate.applyAsDouble(old.score(), entry.score())));
+                }
                 return true;
             });
         }
-        return scores;
+        return entries;
+    }
+
+    private Entry held(Entry entry) {
+        call.hold(entry.member());
+        return entry;
     }
 
     private double weighted(double score, Operand operand) {
         return ignoresScores ? operand.weight() : score * operand.weight();
     }
 
-    /**
-     * Returns the aggregated score of a member of the first operand, which is looked up in the other operands; empty if
-     * the member is not in the result.
-     */
-    private Optional<Double> scoreInResult(Entry entry, List<Operand> operands) {
-        double score = zeroIfNan(weighted(entry.score(), operands.get(0)));
-        for (var other : operands.subList(1, operands.size())) {
-            var found = other.score().apply(entry.member());
-            if (found.isPresent() == (operator == Operator.DIFFERENCE)) {
-                return Optional.empty();
-            } else if (found.isPresent()) {
-                double next = aggregate.applyAsDouble(score, weighted(found.get(), other));
-                score = Double.isNaN(next) ? score : next;
+    /** Visits the intersection or the difference of the operands, with the aggregated scores. */
+    private void visitResult(List<Operand> operands, Predicate<Entry> visitor) {
+        var first = operands.get(0);
+        var others = operands.subList(1, operands.size());
+        boolean mergesAny = others.stream().anyMatch(other -> areMerged(first, other));
+        Candidates.<Entry>inBatches(
+                candidates -> first.visit(
+                        mergesAny,
+                        entry -> candidates.test(new Entry(entry.member(), zeroIfNan(weighted(entry.score(), first))))),
+                entry -> entry.member().size(),
+                batch -> {
+                    var remaining = batch;
+                    for (int i = 0; i < others.size() && !remaining.isEmpty(); i++) {
+                        remaining = joined(remaining, others.get(i), areMerged(first, others.get(i)));
+                    }
+                    return remaining.stream().allMatch(visitor);
+                });
+    }
+
+    /** Sets and sorted sets store their members in different orders. */
+    private static boolean areMerged(Operand first, Operand other) {
+        return first.getClass() == other.getClass() && Candidates.areMerged(first.size(), other.size());
+    }
+
+    /** The candidates that another operand leaves in the result, with their new scores. */
+    private List<Entry> joined(List<Entry> candidates, Operand other, boolean isMerged) {
+        var scores = other.scores(Lists.transform(candidates, Entry::member), isMerged);
+        var kept = new ArrayList<Entry>();
+        for (int i = 0; i < candidates.size(); i++) {
+            var entry = candidates.get(i);
+            var found = scores.get(i);
+            if (found.isEmpty() && operator == Operator.DIFFERENCE) {
+                kept.add(entry);
+            } else if (found.isPresent() && operator != Operator.DIFFERENCE) {
+                double next = aggregate.applyAsDouble(entry.score(), weighted(found.get(), other));
+                kept.add(Double.isNaN(next) ? entry : new Entry(entry.member(), next));
             }
         }
-        return Optional.of(score);
+        return kept;
     }
 
     private static double zeroIfNan(double score) {

@@ -46,13 +46,13 @@ final class Drafts {
         hasHadAny = true;
         byKey.put(key, new Open(draft, position, new RowBatch()));
         byPosition.put(position, draft);
-        rows.countDrafted(draft.rows().size(), Draft.countedBytes(draft.bytes()));
+        rows.countDrafted(draft.size(), Draft.countedBytes(draft.bytes()));
     }
 
     /** See {@link io.aitta.kv.space.KeySpace#rowsOf}. */
     RowReader rowsOf(ByteString key) {
         var open = byKey.isEmpty() ? null : byKey.get(key);
-        return open == null ? rows : open.edits.over(open.draft.rows().over(rows));
+        return open == null ? rows : open.edits.over(open.draft.rows());
     }
 
     /** Must be called with each change of the operation. */
@@ -77,7 +77,7 @@ final class Drafts {
         var open = byKey.remove(key);
         if (open != null) {
             byPosition.remove(open.position);
-            rows.countDrafted(-open.draft.rows().size(), -Draft.countedBytes(open.draft.bytes()));
+            rows.countDrafted(-open.draft.size(), -Draft.countedBytes(open.draft.bytes()));
         }
     }
 }

@@ -161,7 +161,7 @@ class TemporaryKeysTest {
         var templates = List.of(
                 "zunionstore $ 2 z $", "zinterstore $ 2 z s", "sunionstore $ s", "sort l store $", "copy h $ replace",
                 "copy $ $ replace", "rename $ $", "zadd $ 1 new", "zpopmin $ 100", "zremrangebyrank $ 5 280",
-                "zrange $ 0 -1", "sadd $ new", "srem $ m200", "smembers $", "lpop $ 200", "lrange $ 0 -1", "hdel $ f1",
+                "zrange $ 0 -1", "zscore $ m7", "zrank $ m290", "sadd $ new", "srem $ m200", "smembers $", "lpop $ 200", "lrange $ 0 -1", "hdel $ f1",
                 "hpexpire $ 3 fields 1 f2", "del $", "set $ v", "set $ v px 2", "pexpire $ 3", "persist $",
                 "bitop not $ b", "append $ x", "xadd $ * f v");
         var random = new Random(1);

@@ -136,7 +136,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     private int rowsAtSavepoint;
 
     /** The number of rows in the {@link Draft}s of the current operation. */
-    private int draftedRows;
+    private long draftedRows;
 
     /** The extra time that the scripts of the current operation have earned: see {@link TimeLimit}. */
     private long earnedNanos;
@@ -419,7 +419,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     /** Counts a {@link Draft} like written rows, or with negative numbers no longer counts it. */
-    public void countDrafted(int rows, long bytes) {
+    public void countDrafted(long rows, long bytes) {
         draftedRows += rows;
         rowBytes += bytes;
         requireWritable(rowBytes - rowBytesAtSavepoint);

@@ -1,5 +1,6 @@
 package io.aitta.kv.types;
 
+import static com.google.common.base.Preconditions.checkState;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -26,6 +27,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -75,7 +77,7 @@ public final class Elements {
     /** The common prefix of the row keys of this collection, up to and including the generation. */
     private final byte[] prefix;
 
-    private final RowBatch writes = new RowBatch();
+    private RowBatch writes = new RowBatch();
 
     /** Reads the rows while the collection is not packed. */
     private RowReader rows;
@@ -101,6 +103,9 @@ public final class Elements {
 
     /** Whether the stored content of the key, if any, is to be discarded. */
     private boolean isCleared;
+
+    /** Whether the collection has {@link GeneratedRows}, which are not among the {@link #writes}. */
+    private boolean isGenerated;
 
     private boolean isReplacement;
     private boolean isChanged;
@@ -265,20 +270,24 @@ public final class Elements {
      * @param names at least one, distinct and in ascending order
      */
     List<Optional<ByteString>> getAll(List<ByteString> names) {
+        if (packed != null) {
+            return names.stream().map(this::get).toList();
+        }
         var values = new ArrayList<Optional<ByteString>>(names.size());
-        long[] stepsLeft = {(long) STEPS_PER_LOOKUP * names.size()};
-        boolean isStopped = visit(names.get(0), after(names.get(names.size() - 1)), false, (name, value) -> {
+        byte[][] wanted = names.stream().map(this::rowKey).toArray(byte[][]::new);
+        long[] stepsLeft = {(long) STEPS_PER_LOOKUP * wanted.length};
+        boolean isStopped = rows.visit(wanted[0], RowLayout.after(wanted[wanted.length - 1]), (rowKey, row) -> {
             int order;
-            while ((order = ORDER.compare(names.get(values.size()), name)) < 0) {
+            while ((order = Arrays.compareUnsigned(wanted[values.size()], rowKey)) < 0) {
                 values.add(Optional.empty());
             }
             if (order == 0) {
-                values.add(Optional.of(value));
+                values.add(Optional.of(valueIn(row)));
             } else {
                 // Lookups would not have read this row, so the row must not make the operation fail.
-                keys.rows().exemptFromReadLimit(prefix.length + name.size() + value.size());
+                keys.rows().exemptFromReadLimit(rowKey.length + row.length);
             }
-            return --stepsLeft[0] > 0 && values.size() < names.size();
+            return --stepsLeft[0] > 0 && values.size() < wanted.length;
         });
         while (values.size() < names.size()) {
             values.add(isStopped ? get(names.get(values.size())) : Optional.empty());
@@ -358,6 +367,23 @@ public final class Elements {
         update(name, value);
     }
 
+    /**
+     * Like {@link #insert} for all rows of a replacement, which must be too many to be packed. Only rows with other names may
+     * be inserted afterwards.
+     */
+    void generate(List<GeneratedRows.Section> sections) {
+        checkState(isReplacement && size == 0, "rows are generated for a collection that has some");
+        for (var section : sections) {
+            size += section.size();
+            countWritten(section.bytes() + (long) section.size() * (prefix.length + MeteredRows.ROW_OVERHEAD));
+        }
+        packed = null;
+        // The range that clear() has deleted would hide the generated rows.
+        writes = new RowBatch();
+        rows = writes.over(new GeneratedRows(sections, this::rowKey));
+        isGenerated = true;
+    }
+
     /** Overwrites a row that is known to exist. */
     public void update(ByteString name, ByteString value) {
         write(name, RowCodec.encodeField(value));
@@ -390,10 +416,13 @@ public final class Elements {
     }
 
     private void write(ByteString name, byte[] row) {
-        int bytes = prefix.length + name.size() + row.length + MeteredRows.ROW_OVERHEAD;
+        countWritten(prefix.length + name.size() + row.length + MeteredRows.ROW_OVERHEAD);
+        writes.put(rowKey(name), row);
+    }
+
+    private void countWritten(long bytes) {
         writtenBytes += bytes;
         hold(isReplacement && keys.takesDrafts() ? Draft.countedBytes(writtenBytes) : writtenBytes, bytes);
-        writes.put(rowKey(name), row);
         isChanged = true;
     }
 
@@ -409,7 +438,7 @@ public final class Elements {
      * @param totalBytes the size of all such rows so far, including the new row
      * @param bytes the size of the new row
      */
-    void hold(long totalBytes, int bytes) {
+    void hold(long totalBytes, long bytes) {
         keys.rows().requireWritable(totalBytes);
         keys.hold(bytes);
     }
@@ -484,7 +513,7 @@ public final class Elements {
         }
         change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis);
         if (packed == null && isReplacement && keys.takesDrafts()) {
-            keys.putDraft(change, new Draft(writes, writtenBytes, this::addWrittenFields));
+            keys.putDraft(change, new Draft(rows, size, writtenBytes, this::addWrittenFields));
             return;
         }
         addWrittenFields(change);
@@ -498,10 +527,18 @@ public final class Elements {
 
     private void addWrittenFields(Change.Builder change) {
         var field = HashField.newBuilder();
-        writes.rows().forEach((rowKey, row) -> {
+        BiConsumer<byte[], byte[]> add = (rowKey, row) -> {
             field.clear().setName(storedName(rowKey));
             change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
-        });
+        };
+        if (isGenerated) {
+            rows.visit(prefix, afterPrefix(prefix), (rowKey, row) -> {
+                add.accept(rowKey, row);
+                return true;
+            });
+        } else {
+            writes.rows().forEach(add);
+        }
     }
 
     // ---- unpacking ----------------------------------------------------------------------------------------------

@@ -7,11 +7,15 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.BiPredicate;
+import java.util.function.IntToDoubleFunction;
 import java.util.function.ToDoubleBiFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -92,6 +96,30 @@ final class Extents {
         }
         if (extents.size() > MAX_EXTENTS) {
             closeNarrowestGap();
+        }
+    }
+
+    /**
+     * Makes the extents of an empty index cover rows that the caller inserts, and leaves out the widest gaps.
+     *
+     * @param names at least one, in ascending order
+     * @param gapBefore the distance between the name at a position and the previous name
+     */
+    void cover(List<ByteString> names, IntToDoubleFunction gapBefore) {
+        var widest = new PriorityQueue<Integer>(Comparator.comparingDouble(gapBefore::applyAsDouble));
+        double narrowest = 0;
+        for (int i = 1; i < names.size(); i++) {
+            if (gapBefore.applyAsDouble(i) > narrowest && widest.add(i) && widest.size() == MAX_EXTENTS) {
+                widest.remove();
+                narrowest = gapBefore.applyAsDouble(widest.element());
+            }
+        }
+        var ends = new TreeSet<>(widest);
+        ends.add(names.size());
+        int first = 0;
+        for (int end : ends) {
+            extents.add(new Extent(bound(names.get(first)), bound(names.get(end - 1))));
+            first = end;
         }
     }
 

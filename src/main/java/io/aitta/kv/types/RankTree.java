@@ -261,6 +261,31 @@ final class RankTree {
         }
     }
 
+    /**
+     * Like {@link #add} for all names of an empty tree. It reads only the names at which a leaf begins or ends.
+     *
+     * @param names in ascending order
+     */
+    void fill(List<ByteString> names) {
+        List<Node> level = new ArrayList<>();
+        var low = all.from();
+        int first = 0;
+        for (int cut = shape.leafRows() / 2; cut < names.size(); cut += shape.leafRows() / 2) {
+            int length = commonBytes(names.get(cut - 1), names.get(cut)) + 1;
+            if (length <= shape.boundBytes()) {
+                level.add(new Node(low, cut - first, 0));
+                low = names.get(cut).substring(0, length);
+                first = cut;
+            }
+        }
+        level.add(new Node(low, names.size() - first, 0));
+        level.forEach(leaf -> leaf.isChanged = true);
+        while (level.size() > 1) {
+            level = parentsOf(level);
+        }
+        root = level.get(0);
+    }
+
     /** Forgets all names and nodes. The caller deletes their rows. */
     void clear() {
         root = new Node(all.from(), 0, 0);
@@ -391,15 +416,14 @@ final class RankTree {
             previous = name;
             return ++walked < rest.count && mayContinue;
         }
+    }
 
-        private int commonBytes(ByteString lower, ByteString higher) {
-            int length = 0;
-            while (length < Math.min(lower.size(), shape.boundBytes())
-                    && lower.byteAt(length) == higher.byteAt(length)) {
-                length++;
-            }
-            return length;
+    private int commonBytes(ByteString lower, ByteString higher) {
+        int length = 0;
+        while (length < Math.min(lower.size(), shape.boundBytes()) && lower.byteAt(length) == higher.byteAt(length)) {
+            length++;
         }
+        return length;
     }
 
     // ---- rows ---------------------------------------------------------------------------------------------------

@@ -1,11 +1,14 @@
 package io.aitta.kv.types;
 
+import com.google.common.base.Suppliers;
 import com.google.common.collect.Lists;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
+import io.aitta.kv.types.GeneratedRows.Section;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -39,20 +42,31 @@ public final class SortedSetValue {
     public static final Window ALL = Window.between(INDEX, RankTree.NODE);
 
     public record Entry(ByteString member, double score) {
-        public static final Comparator<Entry> ORDER = Comparator.<Entry>comparingDouble(entry -> entry.score + 0.0)
-                .thenComparing(Entry::member, Elements.ORDER);
+        public static final Comparator<Entry> ORDER = (one, other) -> one.score == other.score
+                ? Elements.ORDER.compare(one.member, other.member)
+                : Double.compare(one.score, other.score);
 
         public static Entry ofIndex(ByteString name) {
             return new Entry(name.substring(1 + Scores.BYTES), Scores.decode(name, 1));
         }
 
         private ByteString indexName() {
-            return INDEX.concat(Scores.encode(score)).concat(member);
+            return name(INDEX, Scores.sortable(score), Scores.BYTES, member);
         }
 
         /** The hash of the member, an unsigned 32-bit number. Scans visit members in the order of their hashes. */
         public long hash() {
             return hashOf(member);
+        }
+    }
+
+    private record Hashed(long hash, Entry entry) {
+        static final Comparator<Hashed> ORDER = (one, other) -> one.hash == other.hash
+                ? Elements.ORDER.compare(one.entry.member, other.entry.member)
+                : Long.compare(one.hash, other.hash);
+
+        ByteString memberName() {
+            return name(MEMBER, hash, HASH_BYTES, entry.member);
         }
     }
 
@@ -215,6 +229,37 @@ public final class SortedSetValue {
         ranks.add(name, 1);
     }
 
+    /**
+     * Fills an empty replacement: see {@link GeneratedRows}. The set must then be saved without further changes.
+     *
+     * @param entries distinct members in {@link Entry#ORDER}; must not be modified afterwards
+     */
+    public void fill(List<Entry> entries) {
+        if (entries.size() <= MANY) {
+            entries.forEach(this::insert);
+            return;
+        }
+        int size = entries.size();
+        long bytes = entries.stream()
+                .mapToLong(entry -> 1 + Scores.BYTES + entry.member().size())
+                .sum();
+        var indexNames = Lists.transform(entries, Entry::indexName);
+        var byHash = Suppliers.memoize(() -> entries.stream()
+                .map(entry -> new Hashed(entry.hash(), entry))
+                .sorted(Hashed.ORDER)
+                .toList());
+        rows.generate(List.of(
+                new Section(INDEX, size, bytes, indexNames::get, at -> ByteString.EMPTY),
+                new Section(
+                        MEMBER,
+                        size,
+                        bytes + (long) size * HASH_BYTES,
+                        at -> byHash.get().get(at).memberName(),
+                        at -> Scores.encode(byHash.get().get(at).entry().score()))));
+        index.cover(indexNames, at -> entries.get(at).score() - entries.get(at - 1).score());
+        ranks.fill(indexNames);
+    }
+
     /** Removes a member that is known to exist with this score. */
     public void remove(Entry entry) {
         rows.remove(memberName(entry.member()));
@@ -273,7 +318,15 @@ public final class SortedSetValue {
     }
 
     private static ByteString memberName(ByteString member) {
-        return MEMBER.concat(BigEndian.encode(hashOf(member), HASH_BYTES)).concat(member);
+        return name(MEMBER, hashOf(member), HASH_BYTES, member);
+    }
+
+    private static ByteString name(ByteString kind, long number, int numberBytes, ByteString member) {
+        byte[] name = new byte[1 + numberBytes + member.size()];
+        name[0] = kind.byteAt(0);
+        BigEndian.write(number, numberBytes, name, 1);
+        member.copyTo(name, 1 + numberBytes);
+        return UnsafeByteOperations.unsafeWrap(name);
     }
 
     private static long hashOf(ByteString member) {

@@ -51,6 +51,26 @@ class CollectionsTest {
     }
 
     @Test
+    void aLargeStoredUnionIsLikeASetThatWasBuiltByMembers() {
+        fill("zadd a", "# m#", 300);
+        fill("zadd a", "7 tie#", 200);
+        fill("zadd a", "8 " + "x".repeat(300) + "#", 200);
+        redis.call("zadd a -inf low1 -inf low2 inf high1 inf high2 1e9 far");
+        redis.call("zunionstore b 1 a");
+
+        for (String command : List.of(
+                "zrange $ 0 -1 withscores",
+                "zrank $ m250",
+                "zscan $ 0 count 1000",
+                "zpopmax $ 4",
+                "zadd $ 5000 gap",
+                "zremrangebyrank $ 1 300",
+                "zrange $ 0 -1 rev")) {
+            assertThat(redis.call(command.replace("$", "b"))).isEqualTo(redis.call(command.replace("$", "a")));
+        }
+    }
+
+    @Test
     void aMergeAggregatesScoresAndStopsAtTheLimit() {
         fill("zadd a", "# #", 1_100);
         fill("zadd b", "1 #", 1_200);

@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.DoubleBinaryOperator;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Unions, intersections and differences of sorted sets. A set counts as a sorted set whose scores are all 1. */
 public final class SortedSetAlgebra implements Action {
@@ -109,6 +110,17 @@ public final class SortedSetAlgebra implements Action {
 
     /** Comparable, so that members which were chosen to collide in a hash map still take logarithmic time. */
     private record Member(ByteString bytes) implements Comparable<Member> {
+        // The generated methods of a record are slow until C2 has compiled them.
+        @Override
+        public boolean equals(@Nullable Object other) {
+            return other instanceof Member member && bytes.equals(member.bytes);
+        }
+
+        @Override
+        public int hashCode() {
+            return bytes.hashCode();
+        }
+
         @Override
         public int compareTo(Member other) {
             return Elements.ORDER.compare(bytes, other.bytes);
@@ -206,7 +218,7 @@ public final class SortedSetAlgebra implements Action {
             return reply.build();
         }
         var result = new SortedSetValue(call.replace(keys, 1, ValueType.VALUE_TYPE_SORTED_SET));
-        entries.forEach(result::insert);
+        result.fill(entries);
         result.save(operator.storeEvent);
         return Replies.integer(result.size());
     }
@@ -228,7 +240,8 @@ public final class SortedSetAlgebra implements Action {
         // The list keeps the order by score of each operand, which saves most of the work of sorting it.
         var positions = new HashMap<Member, Integer>();
         for (var operand : operands) {
-            visitResult(List.of(operand), entry -> {
+            operand.visit(false, unweighted -> {
+                var entry = weighted(unweighted, operand);
                 Integer at = positions.putIfAbsent(new Member(entry.member()), entries.size());
                 if (at == null) {
                     entries.add(held(entry));
@@ -247,6 +260,10 @@ public final class SortedSetAlgebra implements Action {
         return entry;
     }
 
+    private Entry weighted(Entry entry, Operand operand) {
+        return new Entry(entry.member(), zeroIfNan(weighted(entry.score(), operand)));
+    }
+
     private double weighted(double score, Operand operand) {
         return ignoresScores ? operand.weight() : score * operand.weight();
     }
@@ -259,7 +276,7 @@ public final class SortedSetAlgebra implements Action {
         Candidates.<Entry>inBatches(
                 candidates -> first.visit(
                         mergesAny,
-                        entry -> candidates.test(new Entry(entry.member(), zeroIfNan(weighted(entry.score(), first))))),
+                        entry -> candidates.test(weighted(entry, first))),
                 entry -> entry.member().size(),
                 batch -> {
                     var remaining = batch;

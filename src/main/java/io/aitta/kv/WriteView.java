@@ -200,7 +200,10 @@ final class WriteView extends KeySpace {
 
     /** Makes a change discard the value that its key had before the operation, instead of a superseded value. */
     private Change ofOldValue(Change discarding) {
-        var change = discarding.toBuilder().clearDroppedFields().clearDropsAllFields().clearStaleExpiryMillis();
+        var change = discarding.toBuilder()
+                .clearDroppedFields()
+                .clearDropsAllFields()
+                .clearStaleExpiryMillis();
         if (discarding.getKind() == Change.Kind.SET) {
             overwritten(change).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
         } else {
@@ -437,7 +440,10 @@ final class WriteView extends KeySpace {
 
     /** Deletes an entry of the expiry index that no longer belongs to its key. This does not count as a write. */
     void deleteStale(ExpiryEntry entry) {
-        log(Change.newBuilder().setKey(entry.key()).setStaleExpiryMillis(entry.expiresAtMillis()).build());
+        log(Change.newBuilder()
+                .setKey(entry.key())
+                .setStaleExpiryMillis(entry.expiresAtMillis())
+                .build());
     }
 
     /**

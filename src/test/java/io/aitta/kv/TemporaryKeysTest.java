@@ -145,8 +145,9 @@ class TemporaryKeysTest {
         assertThat(Commands.texts(outcome.getRedis().getElements(1))).containsExactly("m7");
         assertThat(table.lockRequests()).anyMatch(request -> request.getWrites().getChangesList().stream()
                 .anyMatch(change -> change.getEvent().equals("zunionstore")));
-        assertThat(table.lockRequests()).flatMap(request -> request.getWrites().getChangesList()).noneMatch(
-                change -> change.getKey().toStringUtf8().equals(temporary) && change.getFieldsCount() > 0);
+        assertThat(table.lockRequests())
+                .flatMap(request -> request.getWrites().getChangesList())
+                .noneMatch(change -> change.getKey().toStringUtf8().equals(temporary) && change.getFieldsCount() > 0);
     }
 
     @Test
@@ -159,11 +160,34 @@ class TemporaryKeysTest {
     @Test
     void theNetEffectHasTheSameRepliesRowsAndEventsAsAllChanges() {
         var templates = List.of(
-                "zunionstore $ 2 z $", "zinterstore $ 2 z s", "sunionstore $ s", "sort l store $", "copy h $ replace",
-                "copy $ $ replace", "rename $ $", "zadd $ 1 new", "zpopmin $ 100", "zremrangebyrank $ 5 280",
-                "zrange $ 0 -1", "zscore $ m7", "zrank $ m290", "sadd $ new", "srem $ m200", "smembers $", "lpop $ 200", "lrange $ 0 -1", "hdel $ f1",
-                "hpexpire $ 3 fields 1 f2", "del $", "set $ v", "set $ v px 2", "pexpire $ 3", "persist $",
-                "bitop not $ b", "append $ x", "xadd $ * f v");
+                "zunionstore $ 2 z $",
+                "zinterstore $ 2 z s",
+                "sunionstore $ s",
+                "sort l store $",
+                "copy h $ replace",
+                "copy $ $ replace",
+                "rename $ $",
+                "zadd $ 1 new",
+                "zpopmin $ 100",
+                "zremrangebyrank $ 5 280",
+                "zrange $ 0 -1",
+                "zscore $ m7",
+                "zrank $ m290",
+                "sadd $ new",
+                "srem $ m200",
+                "smembers $",
+                "lpop $ 200",
+                "lrange $ 0 -1",
+                "hdel $ f1",
+                "hpexpire $ 3 fields 1 f2",
+                "del $",
+                "set $ v",
+                "set $ v px 2",
+                "pexpire $ 3",
+                "persist $",
+                "bitop not $ b",
+                "append $ x",
+                "xadd $ * f v");
         var random = new Random(1);
         var control = filled();
         state.announcesExpired = true;

@@ -256,7 +256,8 @@ public final class SortedSetValue {
                         bytes + (long) size * HASH_BYTES,
                         at -> byHash.get().get(at).memberName(),
                         at -> Scores.encode(byHash.get().get(at).entry().score()))));
-        index.cover(indexNames, at -> entries.get(at).score() - entries.get(at - 1).score());
+        index.cover(
+                indexNames, at -> entries.get(at).score() - entries.get(at - 1).score());
         ranks.fill(indexNames);
     }
 

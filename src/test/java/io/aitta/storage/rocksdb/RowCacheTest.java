@@ -249,7 +249,8 @@ class RowCacheTest {
         "sadd, #, srem, smembers q",
         "zadd, 0 #, zrem, zscan q 0 count 100"
     })
-    void repeatedReadsStepOverTheTombstonesOfAMassDeletionTwice(String add, String element, String remove, String read) {
+    void repeatedReadsStepOverTheTombstonesOfAMassDeletionTwice(
+            String add, String element, String remove, String read) {
         var replica = open(NEVER);
         fill(replica, add, element, 3_000);
         fill(replica, remove, "#", 2_800);

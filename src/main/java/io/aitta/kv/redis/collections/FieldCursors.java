@@ -105,9 +105,7 @@ public final class FieldCursors {
             if (fingerprintOf(name) == fingerprint) {
                 found.add(name);
             }
-            return found.isEmpty()
-                    && keys.rows().hasHeadroom()
-                    && (to == null || Elements.ORDER.compare(name, to) < 0);
+            return found.isEmpty() && keys.rows().hasHeadroom() && (to == null || Elements.ORDER.compare(name, to) < 0);
         });
         return found.isEmpty() ? null : found.get(0);
     }

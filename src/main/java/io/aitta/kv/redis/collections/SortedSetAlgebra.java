@@ -274,9 +274,7 @@ public final class SortedSetAlgebra implements Action {
         var others = operands.subList(1, operands.size());
         boolean mergesAny = others.stream().anyMatch(other -> areMerged(first, other));
         Candidates.<Entry>inBatches(
-                candidates -> first.visit(
-                        mergesAny,
-                        entry -> candidates.test(weighted(entry, first))),
+                candidates -> first.visit(mergesAny, entry -> candidates.test(weighted(entry, first))),
                 entry -> entry.member().size(),
                 batch -> {
                     var remaining = batch;

@@ -1,5 +1,6 @@
 package io.aitta.kv.types;
 
+import static com.google.common.base.Preconditions.checkState;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
@@ -11,6 +12,7 @@ import io.aitta.kv.rows.RowCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
 import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.space.Draft;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
@@ -25,6 +27,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -61,6 +64,9 @@ public final class Elements {
     /** Each tombstone repeats the key, so fewer rows are deleted one by one if the key has more than 1 KiB. */
     static final int FEW_ROWS_KEY_BYTES = FEW_ROWS << 10;
 
+    /** Looking up a row costs about as much as iterating over this many rows. */
+    public static final int STEPS_PER_LOOKUP = 6;
+
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
 
     private final KeySpace keys;
@@ -71,7 +77,7 @@ public final class Elements {
     /** The common prefix of the row keys of this collection, up to and including the generation. */
     private final byte[] prefix;
 
-    private final RowBatch writes = new RowBatch();
+    private RowBatch writes = new RowBatch();
 
     /** Reads the rows while the collection is not packed. */
     private RowReader rows;
@@ -98,6 +104,9 @@ public final class Elements {
     /** Whether the stored content of the key, if any, is to be discarded. */
     private boolean isCleared;
 
+    /** Whether the collection has {@link GeneratedRows}, which are not among the {@link #writes}. */
+    private boolean isGenerated;
+
     private boolean isReplacement;
     private boolean isChanged;
 
@@ -116,7 +125,8 @@ public final class Elements {
         var stored = header != null ? header.getValue() : BigEndian.encode(keys.version(), GENERATION_BYTES);
         generation = stored.substring(0, Math.min(generationBytes, stored.size()));
         prefix = RowLayout.field(key, generation);
-        rows = writes.over(keys.rows());
+        // A new collection reads no other rows, and must not keep the draft that it replaces on the heap.
+        rows = writes.over(header == null ? keys.rows() : keys.rowsOf(key));
         if (header == null) {
             expiresAtMillis = keys.expiresAt(timeToLiveMillis);
             clear();
@@ -253,6 +263,38 @@ public final class Elements {
         return Optional.ofNullable(rows.get(rowKey(name))).map(this::valueIn);
     }
 
+    /**
+     * Like {@link #get} for each name, by one iteration from the first name to the last. That is several times faster if
+     * few other rows lie between the names. Otherwise the iteration stops early, and the rest is looked up.
+     *
+     * @param names at least one, distinct and in ascending order
+     */
+    List<Optional<ByteString>> getAll(List<ByteString> names) {
+        if (packed != null) {
+            return names.stream().map(this::get).toList();
+        }
+        var values = new ArrayList<Optional<ByteString>>(names.size());
+        byte[][] wanted = names.stream().map(this::rowKey).toArray(byte[][]::new);
+        long[] stepsLeft = {(long) STEPS_PER_LOOKUP * wanted.length};
+        boolean isStopped = rows.visit(wanted[0], RowLayout.after(wanted[wanted.length - 1]), (rowKey, row) -> {
+            int order;
+            while ((order = Arrays.compareUnsigned(wanted[values.size()], rowKey)) < 0) {
+                values.add(Optional.empty());
+            }
+            if (order == 0) {
+                values.add(Optional.of(valueIn(row)));
+            } else {
+                // Lookups would not have read this row, so the row must not make the operation fail.
+                keys.rows().exemptFromReadLimit(rowKey.length + row.length);
+            }
+            return --stepsLeft[0] > 0 && values.size() < wanted.length;
+        });
+        while (values.size() < names.size()) {
+            values.add(isStopped ? get(names.get(values.size())) : Optional.empty());
+        }
+        return values;
+    }
+
     /** Visits all rows in the order of their names. */
     public boolean visit(BiPredicate<ByteString, ByteString> visitor) {
         return visit(ByteString.EMPTY, null, false, visitor);
@@ -325,6 +367,23 @@ public final class Elements {
         update(name, value);
     }
 
+    /**
+     * Like {@link #insert} for all rows of a replacement, which must be too many to be packed. Only rows with other names may
+     * be inserted afterwards.
+     */
+    void generate(List<GeneratedRows.Section> sections) {
+        checkState(isReplacement && size == 0, "rows are generated for a collection that has some");
+        for (var section : sections) {
+            size += section.size();
+            countWritten(section.bytes() + (long) section.size() * (prefix.length + MeteredRows.ROW_OVERHEAD));
+        }
+        packed = null;
+        // The range that clear() has deleted would hide the generated rows.
+        writes = new RowBatch();
+        rows = writes.over(new GeneratedRows(sections, this::rowKey));
+        isGenerated = true;
+    }
+
     /** Overwrites a row that is known to exist. */
     public void update(ByteString name, ByteString value) {
         write(name, RowCodec.encodeField(value));
@@ -357,10 +416,13 @@ public final class Elements {
     }
 
     private void write(ByteString name, byte[] row) {
-        int bytes = prefix.length + name.size() + row.length + MeteredRows.ROW_OVERHEAD;
-        writtenBytes += bytes;
-        hold(writtenBytes, bytes);
+        countWritten(prefix.length + name.size() + row.length + MeteredRows.ROW_OVERHEAD);
         writes.put(rowKey(name), row);
+    }
+
+    private void countWritten(long bytes) {
+        writtenBytes += bytes;
+        hold(isReplacement && keys.takesDrafts() ? Draft.countedBytes(writtenBytes) : writtenBytes, bytes);
         isChanged = true;
     }
 
@@ -376,7 +438,7 @@ public final class Elements {
      * @param totalBytes the size of all such rows so far, including the new row
      * @param bytes the size of the new row
      */
-    void hold(long totalBytes, int bytes) {
+    void hold(long totalBytes, long bytes) {
         keys.rows().requireWritable(totalBytes);
         keys.hold(bytes);
     }
@@ -446,21 +508,37 @@ public final class Elements {
                     .forEach((from, to) -> change.addDeletedRanges(
                             FieldRange.newBuilder().setFrom(storedName(from)).setTo(storedName(to))));
         }
-        var field = HashField.newBuilder();
-        writes.rows().forEach((rowKey, row) -> {
-            field.clear().setName(storedName(rowKey));
-            change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
-        });
         if (packed != null && !mayStayPacked()) {
             unpack();
         }
+        change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis);
+        if (packed == null && isReplacement && keys.takesDrafts()) {
+            keys.putDraft(change, new Draft(rows, size, writtenBytes, this::addWrittenFields));
+            return;
+        }
+        addWrittenFields(change);
         if (packed != null) {
             change.setPackedRows(packed.encode());
         } else if (unpacked != null) {
             addUnpackedFields(unpacked, change);
         }
-        keys.putCollection(
-                change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis));
+        keys.putCollection(change);
+    }
+
+    private void addWrittenFields(Change.Builder change) {
+        var field = HashField.newBuilder();
+        BiConsumer<byte[], byte[]> add = (rowKey, row) -> {
+            field.clear().setName(storedName(rowKey));
+            change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
+        };
+        if (isGenerated) {
+            rows.visit(prefix, afterPrefix(prefix), (rowKey, row) -> {
+                add.accept(rowKey, row);
+                return true;
+            });
+        } else {
+            writes.rows().forEach(add);
+        }
     }
 
     // ---- unpacking ----------------------------------------------------------------------------------------------

@@ -20,7 +20,10 @@ public enum Feature {
     SEGMENT_SUFFIX(5),
 
     /** A table can be replaced by a load: the service {@code Loads}, with its log entries, seals and topology records. */
-    LOADS(5);
+    LOADS(5),
+
+    /** A list that was edited in the middle stores the runs of its positions, in its metadata and in further rows. */
+    LIST_RUNS(5);
 
     private final int version;
 

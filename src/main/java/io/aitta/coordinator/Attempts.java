@@ -76,7 +76,7 @@ final class Attempts {
         return isWaiting || !Operations.hasScript(operation.operation())
                 ? whole
                 : new MeteredRows.Allowance(
-                        whole.spentNanos(), Math.min(whole.maxNanos(), limit.nanos() / SLOW_SCRIPT_DIVISOR), true);
+                        whole.spentNanos(), Math.min(whole.maxNanos(), limit.nanos() / SLOW_SCRIPT_DIVISOR));
     }
 
     /** Records that an attempt has run out of time, and returns whether that was only the interruption of a slow script. */
@@ -89,7 +89,7 @@ final class Attempts {
     private MeteredRows.Allowance allowance() {
         long elapsed = elapsedNanos();
         long maxNanos = Math.min(deadlineAfterNanos, TimeLimit.MAX_SCRIPT_FACTOR * limit.nanos());
-        return new MeteredRows.Allowance(elapsed - earnedNanos, maxNanos - elapsed, !operation.isRead());
+        return new MeteredRows.Allowance(elapsed - earnedNanos, maxNanos - elapsed);
     }
 
     /**

@@ -242,12 +242,7 @@ final class WriteView extends KeySpace {
                 .setValue(value)
                 .setExpiresAtMillis(expiresAtMillis);
         if (mayHoldCollections || expiresAtMillis != 0 || announcesExpired) {
-            row(key).ifPresent(old -> {
-                // The old value does not count toward the read limit. Otherwise a large MSET would start to fail once
-                // its table is split or holds a collection, because a plain set reads the old value only then.
-                rows().exemptFromReadLimit(old.getValue().size());
-                overwrite(old, change);
-            });
+            row(key).ifPresent(old -> overwrite(old, change));
         }
         if (value.size() > Chunks.MAX_UNCHUNKED) {
             change.setFieldCount(Chunks.count(value.size()));

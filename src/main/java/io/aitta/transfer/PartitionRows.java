@@ -233,8 +233,11 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
         } else if (header.getType() == ValueType.VALUE_TYPE_LIST) {
             var index = new ListIndex();
             for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
-                ListIndexes.addRow(index, row.getName());
-                parts.add(Element.of(row.getValue()));
+                var item = codec.decode(row.getName(), row.getValue());
+                if (item.isPresent()) {
+                    ListIndexes.addRow(index, row.getName());
+                    parts.add(item.get());
+                }
             }
             onList.accept(key, index);
         } else {

@@ -22,8 +22,8 @@ class EntryLimitsTest {
     private static final ByteString LARGE = ByteString.copyFrom(new byte[512 << 10]);
     private static final ByteString HASH = ByteString.copyFromUtf8("h");
 
-    /** One operation cannot read this many large values. */
-    private static final int TOO_MANY = MeteredRows.MIN_READ_BYTES / LARGE.size();
+    /** This many large values exceed the default size limit of a request. */
+    private static final int TOO_MANY = SizeLimits.DEFAULT_REQUEST / LARGE.size();
 
     private final MemoryState state = new MemoryState();
 
@@ -67,7 +67,7 @@ class EntryLimitsTest {
     }
 
     @Test
-    void aTransactionThatReadsTooMuchIsStoppedAndHasNoEffect() {
+    void aTransactionMayReadMoreThanItMayChange() {
         storeLargeValues(TOO_MANY + 10);
         var deletes = IntStream.range(0, TOO_MANY + 10)
                 .boxed()
@@ -77,9 +77,9 @@ class EntryLimitsTest {
 
         var outcome = state.apply(2, Commands.write(Commands.multi(deletes))).get(0);
 
-        assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
-        assertThat(state.readBytes).isLessThan(MeteredRows.MIN_READ_BYTES + 2L * LARGE.size());
-        assertThat(state.changes).isEmpty();
+        assertThat(outcome.getRedis().getElementsCount()).isEqualTo(deletes.size());
+        assertThat(state.readBytes).isGreaterThan(SizeLimits.DEFAULT_REQUEST);
+        assertThat(state.values()).isEmpty();
     }
 
     /** The row of each field repeats the key, so a small operation could write more than 100 MB. */
@@ -111,7 +111,7 @@ class EntryLimitsTest {
 
         assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(outcomes.get(1).getDelete().getExisted()).isTrue();
-        assertThat(state.readBytes).isLessThan(MeteredRows.MIN_READ_BYTES / 3);
+        assertThat(state.readBytes).isLessThan(SizeLimits.DEFAULT_REQUEST / 3);
         assertThat(state.fields()).isEmpty();
     }
 

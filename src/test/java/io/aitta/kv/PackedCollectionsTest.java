@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
@@ -170,7 +171,7 @@ class PackedCollectionsTest {
 
     /** The keys alternate, so that each lookup reads a header again. */
     @Test
-    void packedRowsDoNotCountAgainstTheReadLimit() {
+    void aWriteMayLookAtAnyNumberOfPackedCollections() {
         redis.call("hset a f " + "x".repeat(1_000));
         redis.call("hset b f " + "x".repeat(1_000));
         Object[] exists = ("exists" + " a b".repeat(35_000)).split(" ");
@@ -179,7 +180,7 @@ class PackedCollectionsTest {
         var outcome = state.apply(1, Commands.write(exists)).get(0);
 
         assertThat(outcome.getRedis().getInteger()).isEqualTo(70_000);
-        assertThat(state.readBytes).isGreaterThan(MeteredRows.MIN_READ_BYTES);
+        assertThat(state.readBytes).isGreaterThan(SizeLimits.DEFAULT_REQUEST);
     }
 
     /** Unpacking a full kilobyte of such rows at once would exceed the limit, so the hash could never grow. */

@@ -102,7 +102,7 @@ public final class ElementCodec {
 
     private Optional<Element> elementOf(ByteString name, ByteString value) {
         return switch (type) {
-            case VALUE_TYPE_LIST -> Optional.of(Element.of(value));
+            case VALUE_TYPE_LIST -> ListValue.isItem(name) ? Optional.of(Element.of(value)) : Optional.empty();
             case VALUE_TYPE_SET -> SetValue.memberOf(name).map(member -> Element.of(member));
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name).map(member -> Element.of(member, score(value)));
             case VALUE_TYPE_STREAM -> stream.decode(name, value);
@@ -137,7 +137,8 @@ public final class ElementCodec {
             Optional<ByteString> visible =
                     switch (type) {
                         case VALUE_TYPE_LIST ->
-                            Optional.of(ByteString.EMPTY).filter(none -> row.hasValue() && LIST_WRITES.contains(event));
+                            Optional.of(ByteString.EMPTY)
+                                    .filter(none -> row.hasValue() && LIST_WRITES.contains(event) && ListValue.isItem(name));
                         // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
                         // must not see that write.
                         case VALUE_TYPE_SET ->
@@ -213,7 +214,8 @@ public final class ElementCodec {
         if (isIndex) {
             new SortedSetValue(rows).visitIndex(cursor, visitor);
         } else if (hash == null) {
-            rows.visit(cursor.isEmpty() ? firstName(rows, type) : cursor, null, false, visitor);
+            var end = type == VALUE_TYPE_LIST ? new ListValue(rows).from(ListValue.End.LEFT).to() : null;
+            rows.visit(cursor.isEmpty() ? firstName(rows, type) : cursor, end, false, visitor);
         } else {
             hash.visit(cursor, visitor);
         }
@@ -330,6 +332,7 @@ public final class ElementCodec {
      */
     public static long length(Value header) {
         return switch (header.type()) {
+            case VALUE_TYPE_LIST -> ListValue.size(header.fields(), metadata(header));
             case VALUE_TYPE_SET -> header.fields() / 2;
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.size(header.fields(), metadata(header));
             case VALUE_TYPE_HASH ->

@@ -187,7 +187,7 @@ public final class RedisEdits {
                 return changeDocument(withoutGeneration(change));
             }
             case VALUE_TYPE_LIST -> {
-                return changeList(withoutGeneration(change), lists);
+                return changeList(onlyItems(withoutGeneration(change)), lists);
             }
             case VALUE_TYPE_STREAM -> {
                 return StreamEdits.translate(
@@ -274,6 +274,11 @@ public final class RedisEdits {
     }
 
     // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------
+
+    private static Event onlyItems(Event change) {
+        var items = change.getFieldsList().stream().filter(row -> ListValue.isItem(row.getName())).toList();
+        return change.toBuilder().clearFields().addAllFields(items).build();
+    }
 
     /** Translates a change of a list, or returns false if that needs an index which is not known. */
     private boolean changeList(Event change, ListIndexes lists) {

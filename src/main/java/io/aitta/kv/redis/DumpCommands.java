@@ -17,6 +17,7 @@ import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.ListValue;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
@@ -171,11 +172,12 @@ public final class DumpCommands {
             if (isNew) {
                 rows.expireAt(expiresAt);
             }
-            if (type != VALUE_TYPE_LIST || rows.size() == offset) {
+            long length = type == VALUE_TYPE_LIST ? new ListValue(rows).size() : offset;
+            if (length == offset) {
                 load(call, rows, type, elements);
-            } else if (rows.size() - elements.size() < offset) {
+            } else if (length - elements.size() < offset) {
                 throw new RedisException(
-                        "ERR the list has " + rows.size() + " elements, but this part continues at " + offset);
+                        "ERR the list has " + length + " elements, but this part continues at " + offset);
             }
             return Replies.flag(true);
         };

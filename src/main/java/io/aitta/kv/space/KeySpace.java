@@ -189,15 +189,8 @@ public abstract class KeySpace {
         cachedKey = null;
     }
 
-    /**
-     * Parses a key's row. The row includes the packed rows of a small collection, although most commands need few of
-     * them or none. Packed rows are therefore exempt from the read limit, which would otherwise abort a script that
-     * checks or deletes many small collections.
-     */
     private StoredValue parseValue(byte[] row) {
-        var value = rows().parse(StoredValue.parser(), row);
-        rows().exemptFromReadLimit(value.getPackedRows().size());
-        return value;
+        return rows().parse(StoredValue.parser(), row);
     }
 
     protected final boolean isExpired(StoredValue value) {

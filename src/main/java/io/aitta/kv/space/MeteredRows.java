@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * The rows that the operations of one log entry read and write, and the one place that limits their work. An operation
  * that exceeds a limit is aborted with {@link LimitExceeded} at once, whatever it was doing. One that touches a row of
  * another partition is aborted with {@link WrongPartition}, and one that touches a locked row with {@link KeyLocked}.
+ *
+ * <p>The limits bound an operation's time, its changes and its memory. The data that it only passes over has no limit, because no
+ * client can split a search through a list.
  */
 public final class MeteredRows implements RowReader, RowLayout.Writer {
 
@@ -24,13 +27,6 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
         public final ErrorReason reason;
         private final String message;
-
-        LimitExceeded(String what, long limit) {
-            this(
-                    ErrorReason.REQUEST_TOO_LARGE,
-                    "the request would " + what + " more than " + limit
-                            + " bytes (aitta.limits.request-bytes); split it");
-        }
 
         public LimitExceeded(ErrorReason reason, String message) {
             super(message, null, false, false);
@@ -50,11 +46,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      *
      * @param spentNanos the part of the time limit that earlier attempts have used
      * @param maxNanos how long the attempt may run at most, whatever time its scripts earn
-     * @param limitsReads whether the limit of {@link #MIN_READ_BYTES} applies
      */
-    public record Allowance(long spentNanos, long maxNanos, boolean limitsReads) {
-        static final Allowance WRITE = new Allowance(0, Long.MAX_VALUE, true);
-        static final Allowance READ = new Allowance(0, Long.MAX_VALUE, false);
+    public record Allowance(long spentNanos, long maxNanos) {
+        static final Allowance WHOLE = new Allowance(0, Long.MAX_VALUE);
 
         /** How long the attempt may run in all, in nanoseconds, once its scripts have earned {@code earnedNanos}. */
         public long nanos(TimeLimit limit, long earnedNanos) {
@@ -79,11 +73,8 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      */
     private static final long MAX_INTERVAL_NANOS = 200_000_000;
 
-    /**
-     * The read limit of a write operation, in bytes, unless its size limit is higher. The read limit bounds how long
-     * one operation keeps the partition busy.
-     */
-    public static final int MIN_READ_BYTES = 64 << 20;
+    /** Optional work stops when the operation has read this many bytes. */
+    public static final int OPTIONAL_READ_BYTES = 16 << 20;
 
     /** Optional work, such as the removal of expired keys, stops when the operation's changes reach this many bytes. */
     public static final int OPTIONAL_LOG_BYTES = 250_000;
@@ -114,7 +105,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     private final boolean claimsEarly;
     private final Optional<String> growthRejection;
 
-    private Allowance allowance;
+    private Allowance allowance = Allowance.WHOLE;
     private LockedKeys locked = LockedKeys.NONE;
     private int maxBytes = SizeLimits.DEFAULT_REQUEST;
 
@@ -152,13 +143,11 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
             SlotRange slots,
             TimeLimit timeLimit,
             WorkMemory.Claim memory,
-            Allowance allowance,
             boolean claimsEarly,
             Optional<String> growthRejection) {
         this.memory = memory;
         this.timeLimit = timeLimit;
         this.slots = slots;
-        this.allowance = allowance;
         this.claimsEarly = claimsEarly;
         this.growthRejection = growthRejection;
         grantedBytes = claimsEarly ? SHORT_INCREMENT_BYTES : INCREMENT_BYTES;
@@ -166,12 +155,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         view = batch.over(base);
     }
 
-    /**
-     * The rows of a read-only request, which has no read limit: each row repeats its key, so a reply of the maximum
-     * size may need several times as many bytes of rows.
-     */
+    /** The rows of a read-only request. */
     public static MeteredRows ofRead(RowReader rows, SlotRange slots, TimeLimit timeLimit, WorkMemory.Claim memory) {
-        return new MeteredRows(rows, slots, timeLimit, memory, Allowance.READ, false, Optional.empty());
+        return new MeteredRows(rows, slots, timeLimit, memory, false, Optional.empty());
     }
 
     /**
@@ -187,7 +173,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
             WorkMemory.Claim memory,
             boolean claimsEarly,
             Optional<String> growthRejection) {
-        return new MeteredRows(base, slots, timeLimit, memory, Allowance.WRITE, claimsEarly, growthRejection);
+        return new MeteredRows(base, slots, timeLimit, memory, claimsEarly, growthRejection);
     }
 
     public SlotRange slots() {
@@ -335,14 +321,14 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** Whether the current operation has enough budget left for optional work. */
     public boolean hasHeadroom() {
-        return readBytes - readBytesAtSavepoint < MIN_READ_BYTES / 4
+        return readBytes - readBytesAtSavepoint < OPTIONAL_READ_BYTES
                 && logBytes - logBytesAtSavepoint < OPTIONAL_LOG_BYTES
                 && usedNanos() < Math.min(nanosLeft(), OPTIONAL_WORK_NANOS);
     }
 
-    /** Whether the current operation has used less than half of its read limit. */
-    public boolean hasReadLessThanHalf() {
-        return readBytes - readBytesAtSavepoint < Math.max(MIN_READ_BYTES, maxBytes) / 2;
+    /** Whether the current operation may read more rows to restore the shape of an index. */
+    public boolean mayReadForIndex() {
+        return readBytes - readBytesAtSavepoint < 2L * OPTIONAL_READ_BYTES;
     }
 
     private long usedNanos() {
@@ -419,24 +405,20 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         requireWritable(logBytes - logBytesAtSavepoint);
     }
 
-    private void countRead(byte[] key, byte @Nullable [] rowOrNull) {
-        checkTime();
+    /**
+     * Counts a row, and claims memory for a large one.
+     *
+     * @param heldBytes the memory that was claimed for earlier rows, which this row replaces
+     * @return the memory that is claimed now
+     */
+    private int countRead(byte[] key, byte @Nullable [] rowOrNull, int heldBytes) {
         int bytes = key.length + (rowOrNull == null ? 0 : rowOrNull.length);
         readBytes += bytes;
-        if (allowance.limitsReads && readBytes - readBytesAtSavepoint > Math.max(MIN_READ_BYTES, maxBytes)) {
-            throw new LimitExceeded("read", Math.max(MIN_READ_BYTES, maxBytes));
+        if (bytes <= Math.max(INCREMENT_BYTES, heldBytes)) {
+            return heldBytes;
         }
-        if (bytes > INCREMENT_BYTES) {
-            hold(bytes);
-        }
-    }
-
-    /**
-     * Exempts bytes that were just read from the read limit of the current operation. They still count towards the work
-     * of the entry.
-     */
-    public void exemptFromReadLimit(int bytes) {
-        readBytesAtSavepoint += bytes;
+        hold(bytes - heldBytes);
+        return bytes;
     }
 
     private void countWritten(int bytes) {
@@ -451,7 +433,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      */
     public void requireWritable(long bytes) {
         if (bytes > maxBytes) {
-            throw new LimitExceeded("change", maxBytes);
+            throw new LimitExceeded(
+                    ErrorReason.REQUEST_TOO_LARGE,
+                    "the request would change more than " + maxBytes + " bytes (aitta.limits.request-bytes); split it");
         }
     }
 
@@ -470,15 +454,19 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
     public byte @Nullable [] get(byte[] key) {
         beginRead();
         byte[] row = view.get(checked(key));
-        countRead(key, row);
+        checkTime();
+        countRead(key, row, 0);
         return row;
     }
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         beginRead();
+        // A visitor accounts for the rows that it keeps, so the visit itself needs memory only for its largest row.
+        int[] heldBytes = {0};
         boolean isStopped = view.visit(checked(from, to), to, reverse, (key, row) -> {
-            countRead(key, row);
+            checkTime();
+            heldBytes[0] = countRead(key, row, heldBytes[0]);
             boolean continues = visitor.test(key, row);
             beginRead();
             return continues;

@@ -222,7 +222,7 @@ public final class Elements {
         return size;
     }
 
-    /** The bytes that each row has in front of its name. They count toward the limits for reading and writing. */
+    /** The bytes that each row has in front of its name. They count toward the size limit of changes. */
     public int prefixBytes() {
         return prefix.length;
     }
@@ -311,6 +311,11 @@ public final class Elements {
         isChanged = true;
     }
 
+    /** Whether {@link #save} would log a change. */
+    boolean isChanged() {
+        return isChanged;
+    }
+
     /** Writes a row, and returns whether it is new. */
     public boolean put(ByteString name, ByteString value) {
         boolean isNew = get(name).isEmpty();
@@ -381,10 +386,10 @@ public final class Elements {
         keys.hold(bytes);
     }
 
-    /** Whether optional work may read another row of any size, without reaching the operation's read limit. */
+    /** Whether the operation may read more rows to restore the shape of an index. */
     boolean mayReadMore() {
-        // After a clear, all rows are among the buffered writes, so reading them does not count against the limit.
-        return isCleared || keys.rows().hasReadLessThanHalf();
+        // After a clear, all rows are among the buffered writes, so reading them costs little.
+        return isCleared || keys.rows().mayReadForIndex();
     }
 
     /**

@@ -2,6 +2,7 @@ package io.aitta.kv.types;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.rows.BigEndian;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
@@ -18,13 +19,27 @@ import java.util.function.Predicate;
  *
  * <p>Positions are normally consecutive, and an index leads straight to its row. An insertion or removal near an end
  * keeps them so, by moving the items up to that end. One in the middle of a long list moves nothing: it uses a
- * fractional position or leaves a hole. The list is then <em>sparse</em>, and finds an index by walking from the nearer
- * end, as Redis always does.
+ * fractional position or leaves a hole. The list is then <em>sparse</em>, and finds an index through its {@link ListRuns}.
+ *
+ * <p>The metadata has one of three forms:
+ *
+ * <pre>
+ * head             the positions are consecutive
+ * head tail runs   sparse
+ * head tail        sparse, and written before {@link Feature#LIST_RUNS}
+ * </pre>
+ *
+ * The runs of a list in the third form are empty. Each later write extends them from the left, with a bounded effort. An item
+ * that the runs do not cover yet is found by walking.
  */
 public final class ListValue {
     private static final long ORIGIN = 1L << 62;
     private static final int MAX_MOVED_ITEMS = 128;
     private static final int MAX_MOVED_BYTES = 32 << 10;
+    private static final int RUNS_AT = 2 * Long.BYTES;
+
+    /** One write adds runs for the items of an older release until their names have this size. */
+    private static final int MAX_ADOPTED_NAME_BYTES = 32 << 10;
 
     public enum End {
         LEFT,
@@ -42,15 +57,55 @@ public final class ListValue {
     private long head = ORIGIN;
 
     private long tail = ORIGIN;
-    private boolean isSparse;
 
+    /** Invariant: the runs have the names of the first {@code runs.size()} items. */
+    private final ListRuns runs;
+
+    private final boolean storesRuns;
+
+    /** Whether the stored metadata is that of a sparse list. */
+    private final boolean wasSparse;
+
+    /**
+     * Whether this handle has deleted a range of a sparse list. The change must then have the metadata of a sparse list, because
+     * {@code RedisEdits} would otherwise take the range's positions for consecutive, and delete too many items.
+     */
+    private boolean hasCutSparseRange;
+
+    /** Opens a list for reading, or for pushing at its ends. */
     public ListValue(Elements rows) {
+        this(rows, false);
+    }
+
+    /** @param mayStoreRuns whether {@link Feature#LIST_RUNS} is enabled */
+    public ListValue(Elements rows, boolean mayStoreRuns) {
         this.rows = rows;
-        if (rows.size() > 0) {
-            head = position(rows.metadata());
-            isSparse = rows.metadata().size() > Long.BYTES;
-            tail = isSparse ? position(rows.metadata().substring(Long.BYTES)) : head + rows.size();
+        var metadata = rows.size() > 0 ? rows.metadata() : ByteString.EMPTY;
+        runs = new ListRuns(rows, runsIn(metadata));
+        storesRuns = mayStoreRuns || metadata.size() > RUNS_AT;
+        wasSparse = metadata.size() > Long.BYTES;
+        if (wasSparse) {
+            head = position(metadata);
+            tail = position(metadata.substring(Long.BYTES));
+        } else if (!metadata.isEmpty()) {
+            head = position(metadata);
+            tail = head + rows.size();
+            runs.insert(0, metadata, rows.size());
         }
+    }
+
+    private static ByteString runsIn(ByteString metadata) {
+        return metadata.size() > RUNS_AT ? metadata.substring(RUNS_AT) : ByteString.EMPTY;
+    }
+
+    /** The number of items of a list with this many rows. */
+    public static long size(long rows, ByteString metadata) {
+        return rows - ListRuns.nodeRowsIn(runsIn(metadata));
+    }
+
+    /** Whether a row holds an item, and not a node of the list's runs. */
+    public static boolean isItem(ByteString name) {
+        return !name.startsWith(ListRuns.NODE);
     }
 
     /** Makes {@link #save} log a change even if nothing was written. */
@@ -60,14 +115,54 @@ public final class ListValue {
 
     /** See {@link Elements#save}. */
     public void save(KeyspaceEvent event) {
-        if (size() > 0) {
-            rows.setMetadata(isSparse ? name(head).concat(name(tail)) : name(head));
+        if (size() > 0 && rows.isChanged()) {
+            if (storesRuns && runs.size() < size()) {
+                extendRuns();
+            }
+            rows.setMetadata(
+                    isSparse() || hasCutSparseRange
+                            ? name(head).concat(name(tail)).concat(storesRuns ? runs.save() : ByteString.EMPTY)
+                            : name(head));
         }
         rows.save(event);
     }
 
+    /** Adds the next items that the runs do not cover, as far as the operation has a budget for optional work. */
+    private void extendRuns() {
+        var keys = rows.keySpace();
+        long[] nameBytes = {0};
+        ByteString[] previous = {ByteString.EMPTY};
+        var firstNames = new ArrayList<Row>();
+        long[] index = {runs.size()};
+        if (!keys.shouldYield()) {
+            uncovered().limited(0, size() - runs.size()).visit(rows::visit, (name, item) -> {
+                if (previous[0].size() != Long.BYTES || !name.equals(name(position(previous[0]) + 1))) {
+                    firstNames.add(new Row(index[0], name));
+                    nameBytes[0] += name.size();
+                }
+                previous[0] = name;
+                index[0]++;
+                return nameBytes[0] < MAX_ADOPTED_NAME_BYTES && !keys.shouldYield();
+            });
+        }
+        for (int i = 0; i < firstNames.size(); i++) {
+            var first = firstNames.get(i);
+            long end = i + 1 < firstNames.size() ? firstNames.get(i + 1).index() : index[0];
+            runs.insert(first.index(), first.name(), end - first.index());
+        }
+    }
+
+    /** The items that the runs do not cover. */
+    private Window uncovered() {
+        return Window.between(runs.size() == 0 ? name(head) : Elements.after(runs.nameAt(runs.size() - 1)), name(tail));
+    }
+
+    private boolean isSparse() {
+        return runs.size() < size() || !runs.isOneRun();
+    }
+
     public long size() {
-        return rows.size();
+        return rows.size() - runs.nodeRows();
     }
 
     /**
@@ -96,7 +191,14 @@ public final class ListValue {
     }
 
     public void push(End end, ByteString item) {
-        rows.insert(name(end == End.LEFT ? --head : tail++), item);
+        insertAt(end == End.LEFT ? 0 : size(), name(end == End.LEFT ? --head : tail++), item);
+    }
+
+    private void insertAt(long index, ByteString name, ByteString item) {
+        rows.insert(name, item);
+        if (index <= runs.size()) {
+            runs.insert(index, name, 1);
+        }
     }
 
     public ByteString pop(End end) {
@@ -107,22 +209,23 @@ public final class ListValue {
 
     /** Deletes {@code count} items at one end. The count must not exceed the size of the list. */
     public void drop(End end, long count) {
-        if (!isSparse && count <= Elements.FEW_ROWS) {
-            for (int i = 0; i < count; i++) {
-                rows.remove(name(end == End.LEFT ? head++ : --tail));
-            }
-        } else if (count == size()) {
-            rows.deleteRange(name(head), name(tail), count);
-            tighten();
-        } else if (end == End.LEFT) {
-            var first = nameAt(count);
-            rows.deleteRange(name(head), first, count);
-            head = position(first);
-        } else {
-            var last = nameAt(size() - count - 1);
-            rows.deleteRange(Elements.after(last), name(tail), count);
-            tail = position(last) + 1;
+        if (count == 0) {
+            return;
         }
+        long first = end == End.LEFT ? 0 : size() - count;
+        if (count <= Elements.FEW_ROWS && first + count <= runs.size()) {
+            for (long index = first; index < first + count; index++) {
+                rows.remove(runs.nameAt(index));
+            }
+        } else {
+            hasCutSparseRange = wasSparse;
+            rows.deleteRange(
+                    first == 0 ? name(head) : Elements.after(nameAt(first - 1)),
+                    first + count == size() ? name(tail) : nameAt(count),
+                    count);
+        }
+        runs.remove(first, first + count);
+        tighten();
     }
 
     /**
@@ -142,7 +245,7 @@ public final class ListValue {
             push(side, item);
         } else {
             long index = found.get(0).index() + (side == End.LEFT ? 0 : 1);
-            rows.insert(midpoint(name, neighbor.get()), item);
+            insertAt(index, midpoint(name, neighbor.get()), item);
             renumber(index + 1, size() - index);
         }
         return true;
@@ -153,7 +256,11 @@ public final class ListValue {
         var found = find(item, end, limit);
         if (!found.isEmpty()) {
             var indexes = found.stream().mapToLong(Row::index).summaryStatistics();
-            found.forEach(row -> rows.remove(row.name()));
+            // From right to left, so that a removal does not change the indexes of the later ones.
+            for (var row : end == End.LEFT ? Lists.reverse(found) : found) {
+                rows.remove(row.name());
+                runs.remove(row.index(), row.index() + 1);
+            }
             renumber(indexes.getMax() + 1 - found.size(), size() - indexes.getMin());
         }
         return found.size();
@@ -181,7 +288,7 @@ public final class ListValue {
      */
     private void renumber(long left, long right) {
         var end = left <= right ? End.LEFT : End.RIGHT;
-        long count = isSparse && size() <= MAX_MOVED_ITEMS ? size() : Math.min(left, right);
+        long count = wasSparse && size() <= MAX_MOVED_ITEMS ? size() : Math.min(left, right);
         var moved = new ArrayList<Map.Entry<ByteString, ByteString>>();
         long[] bytes = {0};
         if (count <= MAX_MOVED_ITEMS) {
@@ -191,10 +298,13 @@ public final class ListValue {
             });
         }
         if (moved.size() < count) {
-            isSparse = true;
             moved.clear();
         }
-        moved.forEach(row -> rows.remove(row.getKey()));
+        if (!moved.isEmpty()) {
+            long first = end == End.LEFT ? 0 : size() - count;
+            moved.forEach(row -> rows.remove(row.getKey()));
+            runs.remove(first, first + count);
+        }
         tighten();
         Lists.reverse(moved).forEach(row -> push(end, row.getValue()));
     }
@@ -203,18 +313,19 @@ public final class ListValue {
     private void tighten() {
         if (size() == 0) {
             tail = head;
-            isSparse = false;
         } else {
-            head = position(rows.firstName(name(head), name(tail), false).orElseThrow());
-            tail = position(rows.firstName(name(head), name(tail), true).orElseThrow()) + 1;
+            head = position(nameAt(0));
+            tail = position(nameAt(size() - 1)) + 1;
         }
     }
 
     private ByteString nameAt(long index) {
-        return isSparse ? from(End.LEFT).nameAt(rows::visit, index, size()) : name(head + index);
+        return index < runs.size()
+                ? runs.nameAt(index)
+                : uncovered().nameAt(rows::visit, index - runs.size(), size() - runs.size());
     }
 
-    private static ByteString name(long position) {
+    static ByteString name(long position) {
         return BigEndian.encode(position, Long.BYTES);
     }
 

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * index, in which a rank is found by walking. A small set is one leaf, and has neither nodes nor metadata.
  *
  * <p>Counts are always exact, and sizes only affect speed. So leaves are split when the command saves, as far as its read
- * limit allows, and otherwise by a later command.
+ * budget allows, and otherwise by a later command.
  *
  * <p>Nodes are freed when they are empty, and never merged (Sen and Tarjan, "Deletion Without Rebalancing in Multiway
  * Search Trees"). The range of a freed leaf becomes the end of the leaf before it. Walks start at the beginning of a leaf
@@ -368,7 +368,7 @@ final class RankTree {
             leaves.add(rest);
             for (var leaf : leaves) {
                 // Delay the next attempt for a leaf that is still large. The exception is a remainder that was not
-                // walked at all: its split has only stopped at the read limit.
+                // walked at all: its split has only stopped at the read budget.
                 leaf.splitDelay = isLargeLeaf(leaf) && (leaf != rest || walked > 0) ? leaf.count : 0;
             }
             return leaves;

@@ -77,7 +77,7 @@ public final class SortedSetValue {
     /** See {@link Elements#save}. */
     public void save(KeyspaceEvent event) {
         // Shrink the extents before saving the tree. Both read rows, but only the tree can postpone its reads when it
-        // nears the read limit.
+        // nears its read budget.
         var extents = size() > 0 ? index.shrink() : ByteString.EMPTY;
         rows.setMetadata(ranks.save().encode().concat(extents));
         rows.save(event);

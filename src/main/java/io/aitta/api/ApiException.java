@@ -9,6 +9,7 @@ import com.google.rpc.RetryInfo;
 import com.google.rpc.Status;
 import io.aitta.common.Exceptions;
 import io.aitta.kv.rows.ValueTypes;
+import io.aitta.kv.types.Strings;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CallError;
@@ -129,6 +130,12 @@ public final class ApiException extends RuntimeException {
                 ErrorReason.WRONG_TYPE,
                 "the key holds a " + ValueTypes.name(type)
                         + "; read it with a Redis command, for example through 'aitta redis'");
+    }
+
+    /** Returns the error for a read of a bitmap that exceeds the size limit of a response. */
+    public static ApiException bitmapTooLarge(int bytes) {
+        var exceeded = Strings.tooLargeToRead(bytes);
+        return of(exceeded.reason, exceeded.getMessage());
     }
 
     /** Returns the error for an operation that may or may not have happened. */

@@ -512,6 +512,7 @@ public final class RoutingTable {
                     .setMaxNameBytes(limits.valueBytes())
                     .setMaxRequestBytes(limits.requestBytes())
                     .setSharded(isSharded())
+                    .setMaxBitmapBytes(table.hasMerge() ? 0 : table.getOptions().getMaxValueBytes())
                     .setClusterVersion(clusterVersion)
                     .setIsDefault(name().equals("default"))
                     .setName(name())

@@ -23,7 +23,10 @@ public enum Feature {
     LOADS(5),
 
     /** A list that was edited in the middle stores the runs of its positions, in its metadata and in further rows. */
-    LIST_RUNS(5);
+    LIST_RUNS(5),
+
+    /** A bitmap may exceed the size limit of values. Its header says so, and RESTOREPART writes a string in parts. */
+    LARGE_BITMAPS(5);
 
     private final int version;
 

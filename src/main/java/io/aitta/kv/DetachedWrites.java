@@ -7,6 +7,7 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.RowBatch;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
+import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
@@ -14,7 +15,9 @@ import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.StringValue;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
 import java.util.Optional;
@@ -27,14 +30,14 @@ public final class DetachedWrites {
     private static final TimeLimit NO_TIME_LIMIT = new TimeLimit(TimeLimit.DEFAULT_NANOS, () -> 0);
 
     private final long version;
-    private final int maxRequestBytes;
+    private final TableSettings limits;
     private final WorkMemory.Claim memory = new WorkMemory(Long.MAX_VALUE).claim();
     private final RemovalHistory.OfPartition history = new RemovalHistory(0).begin(0);
 
     /** @param version the version of all keys */
-    public DetachedWrites(long version, int maxRequestBytes) {
+    public DetachedWrites(long version, TableSettings limits) {
         this.version = version;
-        this.maxRequestBytes = maxRequestBytes;
+        this.limits = limits;
     }
 
     /** Writes the rows of a new string. Those of each row type come in ascending order. */
@@ -52,7 +55,7 @@ public final class DetachedWrites {
     }
 
     /**
-     * Returns the writes that add elements to a collection.
+     * Returns the writes that add elements to a collection, or checked parts to a string.
      *
      * @param stored the rows that earlier calls have returned for the key
      * @throws IllegalArgumentException if the elements are malformed, or too large for one request
@@ -62,8 +65,16 @@ public final class DetachedWrites {
         var rows = MeteredRows.ofEntry(stored, SlotRange.ALL, NO_TIME_LIMIT, memory, false, Optional.empty());
         var before = new LogTail(SlotRange.ALL, 0, version - 1, true, Optional.empty());
         var keys = WriteView.ofEntry(rows, before, new LogClock(0), history, false, message -> 0);
-        keys.begin(maxRequestBytes);
+        keys.begin(KeySpace.maxBytes(limits));
         try {
+            if (type == ValueType.VALUE_TYPE_STRING) {
+                var string = keys.get(key).isPresent()
+                        ? StringValue.open(keys, key, 0)
+                        : StringValue.replace(keys, key, expiresAtMillis);
+                string.writeParts(elements, limits.getMaxValueBytes());
+                string.save(KeyspaceEvent.RESTORE);
+                return rows.batch();
+            }
             var collection = Elements.open(keys, key, type, 0);
             collection.expireAt(expiresAtMillis);
             ElementCodec.load(collection, type, elements, KeyspaceEvent.RESTORE);

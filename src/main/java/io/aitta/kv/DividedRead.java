@@ -10,6 +10,7 @@ import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.space.KeySpace;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -123,7 +124,7 @@ public final class DividedRead {
             // The command reads each key once, in order. So the values are consumed from a queue, and each can be
             // garbage collected as soon as it has been copied into the reply.
             return new DividedRead(
-                    valuesOf(keys, key -> omitsBytes, slots),
+                    valuesOf(keys, key -> omitsBytes, table, slots),
                     table,
                     (found, nowMillis) ->
                             outcomeOf(Queries.serve(get, new ReadView(inOrder(keys, found), 0), Queries::rethrow)));
@@ -207,7 +208,7 @@ public final class DividedRead {
             return blocking.group().isEmpty() ? ofIdleStreams(request, slots) : null;
         }
         return new DividedRead(
-                valuesOf(blocking.keys(), key -> true, slots),
+                valuesOf(blocking.keys(), key -> true, request.getTable(), slots),
                 request.getTable(),
                 (found, nowMillis) -> found.stream().anyMatch(GetOutcome::hasValue) ? null : NIL);
     }
@@ -263,7 +264,7 @@ public final class DividedRead {
         var keys = Operations.keysOf(operation).stream().distinct().toList();
         var needBytes = Transactions.keysWithReadValues(request);
         return new DividedRead(
-                valuesOf(keys, key -> !needBytes.contains(key), slots), operation.getTable(), (found, nowMillis) -> {
+                valuesOf(keys, key -> !needBytes.contains(key), operation.getTable(), slots), operation.getTable(), (found, nowMillis) -> {
                     var values = new HashMap<ByteString, StoredValue>();
                     keys.forEach(key -> valueOf(found.remove()).ifPresent(value -> values.put(key, value)));
                     // The partitions have decided what has expired, so the node's time must not expire a further value.
@@ -278,14 +279,16 @@ public final class DividedRead {
                                 .build();
                     } catch (Rejected rejected) {
                         return rejected.outcome();
+                    } catch (MeteredRows.LimitExceeded exceeded) {
+                        return new Rejected(exceeded.reason, exceeded.getMessage()).outcome();
                     }
                 });
     }
 
-    private static List<Part> valuesOf(List<ByteString> keys, Predicate<ByteString> omitsBytes, SlotMap slots) {
+    private static List<Part> valuesOf(List<ByteString> keys, Predicate<ByteString> omitsBytes, TableSettings table, SlotMap slots) {
         var parts = new ArrayList<Part>(keys.size());
         for (var key : keys) {
-            var get = GetOperation.newBuilder().setKey(key).setOmitsBytes(omitsBytes.test(key));
+            var get = GetOperation.newBuilder().setKey(key).setOmitsBytes(omitsBytes.test(key)).setMaxWholeBytes(table.getMaxRequestBytes());
             parts.add(new Part(slots.partitionOf(key.toByteArray()), get.build()));
         }
         return parts;

@@ -32,7 +32,6 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 
 /**
  * The writes of the gRPC API that go to one partition. Each is an entry in {@link #ALL}, and a function from its request
@@ -110,8 +109,7 @@ record KeyWrites(KeySpace keys, TableSettings table) {
     }
 
     int append(ByteString key, ByteString bytes) throws Rejected {
-        return Strings.write(
-                keys, key, OptionalLong.empty(), bytes, table.getMaxValueBytes(), table.getDefaultTimeToLiveMillis());
+        return Strings.append(keys, key, bytes, table.getMaxValueBytes(), table.getDefaultTimeToLiveMillis());
     }
 
     IncrementResponse increment(IncrementRequest request) throws Rejected {

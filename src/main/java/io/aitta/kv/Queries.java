@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
+import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.Replies;
 import io.aitta.kv.redis.ReplyPacker;
@@ -49,6 +50,14 @@ public final class Queries {
     /** Whether a read that {@link #needsOnlyValue} cannot be served from its key's row alone. */
     public static boolean needsChunks(GetOperation get, Optional<StoredValue> stored) {
         return stored.isPresent() && Chunks.isChunked(stored.get()) && !get.getOmitsBytes();
+    }
+
+    /** The size up to which a read returns a large bitmap whole. */
+    static int maxWholeBytes(GetOperation get) {
+        if (get.hasRedis()) {
+            return KeySpace.maxBytes(get.getRedis().getTable());
+        }
+        return get.getMaxWholeBytes() == 0 ? SizeLimits.DEFAULT_REQUEST : get.getMaxWholeBytes();
     }
 
     /**
@@ -110,6 +119,7 @@ public final class Queries {
                     ? new ReplyPacker(get.getMaxReplyBytes(), claim::add)
                     : null;
             var metered = MeteredRows.ofRead(rows, slots, timeLimit, claim);
+            metered.limitTo(maxWholeBytes(get));
             return serve(get, new ReadView(metered, revision, nowMillis), packer, onBug);
         }
     }
@@ -136,10 +146,14 @@ public final class Queries {
             }
         } else {
             keys.get(get.getKey())
-                    .map(row -> get.getOmitsBytes() ? Chunks.withoutBytes(row) : Strings.whole(keys, get.getKey(), row))
+                    .map(row -> get.getOmitsBytes() ? Chunks.withoutBytes(row) : wholeOrHeader(keys, get.getKey(), row))
                     .ifPresent(outcome::setValue);
         }
         return outcome.build();
+    }
+
+    private static StoredValue wholeOrHeader(KeySpace keys, ByteString key, StoredValue row) {
+        return Strings.isTooLargeToRead(keys, row) ? row : Strings.whole(keys, key, row);
     }
 
     private static RedisReply run(

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -110,7 +111,10 @@ public final class WatermarkCheck {
     private boolean serveValues(List<GetOperation> gets) {
         var reads = new ArrayList<GetOperation>();
         for (int i = 0; i < Math.min(gets.size(), VALUES_AT_ONCE) && readsWholeValue(gets.get(i)); i++) {
-            reads.add(rowOf(gets.get(i).getKey(), gets.get(i).getOmitsBytes()));
+            var get = gets.get(i);
+            reads.add(rowOf(get.getKey(), get.getOmitsBytes()).toBuilder()
+                    .setMaxWholeBytes(Queries.maxWholeBytes(get))
+                    .build());
         }
         var rows = source.get(reads, 0);
 
@@ -129,7 +133,7 @@ public final class WatermarkCheck {
 
     /** Removes a collection's content from the result. A command that reads plain values needs only its type. */
     private static GetOutcome withoutElements(GetOutcome found) {
-        return found.getValue().getFields() == 0
+        return found.getValue().getFields() == 0 || Chunks.isChunked(found.getValue())
                 ? found
                 : GetOutcome.newBuilder()
                         .setValue(found.getValue().toBuilder().clearValue().clearPackedRows())

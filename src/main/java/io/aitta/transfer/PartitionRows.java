@@ -215,7 +215,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
      */
     private void decode(Event header, Cursor rows, Consumer<Row> out) throws IOException {
         var key = header.getKey();
-        if (header.getType() == ValueType.VALUE_TYPE_STRING) {
+        if (header.getType() == ValueType.VALUE_TYPE_STRING && !Chunks.isLargeBitmap(header.getValue())) {
             var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
             for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
                 string.add(row.getName(), row.getValue());

@@ -6,6 +6,7 @@ import com.google.common.base.Strings;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -18,7 +19,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key with its string, or with a part of its collection.
+ * A key with its string, with a part of its collection, or with some of the {@link StringParts} of a large string.
  *
  * @param key at least one byte
  * @param offset the number of elements in the key's earlier rows. The row with offset 0 replaces any existing value of
@@ -29,6 +30,9 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
     static final String UTF_8 = "utf-8";
     static final String BASE64 = "base64";
 
+    /** CSV needs a type of its own for the parts of a string, because their text could also be a whole string. */
+    private static final String PARTS_OF_STRING = "bitmap";
+
     public Row(ByteString key, ByteString value, OptionalLong remainingMillis) {
         this(key, ValueType.VALUE_TYPE_STRING, 0, List.of(new Element(List.of(value))), remainingMillis);
     }
@@ -38,8 +42,14 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         return new Row(key, type, offset, elements, OptionalLong.of(millis));
     }
 
+    /** Whether the row is a whole string. */
     public boolean isString() {
-        return type == ValueType.VALUE_TYPE_STRING;
+        return StringParts.isWhole(type, elements);
+    }
+
+    /** The row's type in a file. */
+    String typeName() {
+        return type == ValueType.VALUE_TYPE_STRING && !isString() ? PARTS_OF_STRING : ValueTypes.name(type);
     }
 
     /** The value of a string. */
@@ -121,10 +131,11 @@ public record Row(ByteString key, ValueType type, long offset, List<Element> ele
         }
         var remaining = millis(field.apply(RowFormat.REMAINING));
         String typeName = Strings.nullToEmpty(field.apply(RowFormat.TYPE));
-        var type = ValueTypes.named(typeName.isEmpty() ? "string" : typeName)
+        boolean isInParts = typeName.equals(PARTS_OF_STRING);
+        var type = ValueTypes.named(typeName.isEmpty() || isInParts ? "string" : typeName)
                 .orElseThrow(() -> new InvalidRowException("there is no type '" + typeName + "'"));
         Function<String, ByteString> decode = text -> decode("value", text, RowFormat.ENCODING, field);
-        return type == ValueType.VALUE_TYPE_STRING
+        return type == ValueType.VALUE_TYPE_STRING && !isInParts
                 ? new Row(keyBytes, decode.apply(value), remaining)
                 : new Row(keyBytes, type, offset(field.apply(RowFormat.OFFSET)), elements(value, decode), remaining);
     }

@@ -9,7 +9,6 @@ import com.fasterxml.jackson.dataformat.csv.CsvFactory;
 import com.fasterxml.jackson.dataformat.csv.CsvGenerator;
 import com.fasterxml.jackson.dataformat.csv.CsvSchema;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.rows.ValueTypes;
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -50,7 +49,7 @@ public enum RowFormat {
                 if (row.isString()) {
                     json.writeStringField(VALUE, row.text());
                 } else {
-                    json.writeStringField(TYPE, ValueTypes.name(row.type()));
+                    json.writeStringField(TYPE, row.typeName());
                     json.writeNumberField(OFFSET, row.offset());
                     json.writeFieldName(VALUE);
                     json.writeRawValue(row.text());
@@ -90,7 +89,7 @@ public enum RowFormat {
                         row.remainingMillis().isPresent()
                                 ? Long.toString(row.remainingMillis().getAsLong())
                                 : "");
-                csv.writeString(ValueTypes.name(row.type()));
+                csv.writeString(row.typeName());
                 csv.writeString(Long.toString(row.offset()));
                 csv.writeEndArray();
             }

@@ -17,6 +17,7 @@ import io.aitta.proto.v1.CollectionValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyValue;
 import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -125,7 +126,8 @@ public final class RowWriter implements Pump.Sink<Object> {
      * key was kept, or because the key has expired since its first row.
      */
     public CompletionStage<Boolean> write(Row row) {
-        if (ifAbsent || row.offset() > 0) {
+        boolean isPartOfString = row.type() == ValueType.VALUE_TYPE_STRING && !row.isString();
+        if (ifAbsent || row.offset() > 0 || isPartOfString) {
             return writeAlone(row);
         }
         return (row.isString() ? strings : collections).set(row, row.bytes()).thenApply(written -> true);

@@ -8,6 +8,7 @@ import io.aitta.client.ScanPage;
 import io.aitta.kv.redis.DumpCommands;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
@@ -84,14 +85,16 @@ public record TableRows(
         var rest = entry.value().timeToLive().stream()
                 .mapToLong(Duration::toMillis)
                 .findAny();
-        if (entry.type() == ValueType.VALUE_TYPE_STRING) {
+        if (entry.type() == ValueType.VALUE_TYPE_STRING && !entry.isLargeBitmap()) {
             rows.accept(new Row(entry.key(), entry.value().bytes(), rest));
             return;
         }
         var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows);
-        if (snapshots.isEmpty()) {
+        if (snapshots.isEmpty() && entry.isLargeBitmap()) {
+            readParts(commands, entry.key(), (int) entry.fields(), splitter::add);
+        } else if (snapshots.isEmpty()) {
             readElements(commands, entry.key(), entry.type(), splitter::add);
-        } else if (!readAtOnce(entry, splitter::add)) {
+        } else if (entry.isLargeBitmap() || !readAtOnce(entry, splitter::add)) {
             readSnapshot(entry.key(), pump::checkStopped, rows);
         }
         splitter.flush();
@@ -129,6 +132,15 @@ public record TableRows(
 
     private static List<ByteString> dumpPart(ByteString key, ValueType type, ByteString cursor) {
         return Element.of("DUMPPART", key, ValueTypes.name(type), cursor).items();
+    }
+
+    /** Reads a large string in pages. */
+    public static void readParts(
+            Function<List<ByteString>, RedisReply> commands, ByteString key, int length, Consumer<Element> out) {
+        StringParts.read(length, (offset, count) -> commands.apply(
+                                Element.of("GETRANGE", key, offset, offset + count - 1).items())
+                        .getText())
+                .forEach(out);
     }
 
     /** Reads a collection in pages. A missing key has no elements. */

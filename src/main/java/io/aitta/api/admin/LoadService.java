@@ -112,6 +112,7 @@ record LoadService(
         now.load(request.getTable()).map(LoadService::messageOf).ifPresent(response::setLoad);
         int ofTable = response.getTable().getOptions().getMaxValueBytes();
         response.getLimitsBuilder()
+                .setBitmapBytes(ofTable)
                 .setKeyBytes(limits.maxKeyBytes())
                 .setValueBytes(ofTable > 0 ? Math.min(ofTable, limits.valueBytes()) : limits.valueBytes())
                 .setNameBytes(limits.valueBytes())

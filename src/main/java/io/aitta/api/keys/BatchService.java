@@ -251,6 +251,7 @@ public record BatchService(
                             .map(key -> GetOperation.newBuilder()
                                     .setKey(UnsafeByteOperations.unsafeWrap(key))
                                     .setMaxReplyBytes(maxBytes)
+.setMaxWholeBytes(maxBytes)
                                     .build())
                             .toList();
                     var reply = partitions
@@ -308,6 +309,11 @@ public record BatchService(
             if (value.isCollection()) {
                 return KeyRead.newBuilder()
                         .setError(ApiException.wrongType(value.type()).toKeyError())
+                        .build();
+            }
+            if (value.isHeaderOfString()) {
+                return KeyRead.newBuilder()
+                        .setError(ApiException.bitmapTooLarge(value.length()).toKeyError())
                         .build();
             }
             if (bytes.addAndGet(value.bytes().length) > maxBytes) {

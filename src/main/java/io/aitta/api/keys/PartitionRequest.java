@@ -141,11 +141,13 @@ public sealed interface PartitionRequest<R extends Message> {
      *
      * @param content the key
      * @param omitsBytes whether the response needs only the key's version and expiry time, and not its value
+     * @param maxWholeBytes of a large bitmap above this size, only the header is read
      */
     record Read<R extends Message>(
             Target target,
             byte[] content,
             boolean omitsBytes,
+            int maxWholeBytes,
             ReadFreshness freshness,
             BiFunction<ResponseHeader, Optional<Value>, R> toResponse)
             implements PartitionRequest<R> {
@@ -155,6 +157,7 @@ public sealed interface PartitionRequest<R extends Message> {
             var get = GetOperation.newBuilder()
                     .setKey(UnsafeByteOperations.unsafeWrap(content))
                     .setOmitsBytes(omitsBytes)
+                    .setMaxWholeBytes(maxWholeBytes)
                     .build();
             return target.read(
                     at -> partitions.getFirst(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),

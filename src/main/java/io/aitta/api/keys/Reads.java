@@ -76,6 +76,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
                 new Target(routing, table, SlotRange.ofKey(bytes), header.getEpoch()),
                 bytes,
                 omitsBytes,
+                checks.limits().requestBytes(),
                 freshness,
                 toResponse);
     }
@@ -85,6 +86,8 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
         found.ifPresent(value -> {
             if (value.isCollection()) {
                 throw ApiException.wrongType(value.type());
+            } else if (value.isHeaderOfString()) {
+                throw ApiException.bitmapTooLarge(value.length());
             }
             response.setFound(true)
                     .setValue(UnsafeByteOperations.unsafeWrap(value.bytes()))

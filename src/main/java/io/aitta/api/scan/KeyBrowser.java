@@ -23,6 +23,7 @@ import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
+import io.aitta.proto.v1.ValueType;
 import java.util.Base64;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -100,7 +101,7 @@ public final class KeyBrowser {
         CompletionStage<?> read = CompletableFuture.completedFuture(null);
         for (ScanEntry entry : page.getEntriesList()) {
             var key = keys.addKeysBuilder().mergeFrom(shown(entry));
-            if (entry.getFields() > 0) {
+            if (key.getFields() > 0) {
                 read = read.thenCompose(previous -> elements.page(
                                 table, entry.getKey(), entry.getType(), ByteString.EMPTY, MAX_ELEMENTS, call))
                         .thenAccept(first -> first.elements().forEach(element -> key.addElements(shown(element))));
@@ -118,14 +119,17 @@ public final class KeyBrowser {
     }
 
     private static BrowsedKey shown(ScanEntry entry) {
+        boolean isString = entry.getType() == ValueType.VALUE_TYPE_STRING;
+        // A scan has only the length of a large bitmap.
+        long size = isString && entry.getFields() > 0 ? entry.getFields() : entry.getValue().size();
         var key = BrowsedKey.newBuilder()
                 .setKey(KeyText.write(entry.getKey(), KEY_BYTES))
                 .setValue(KeyText.write(entry.getValue(), VALUE_BYTES))
-                .setValueSize(entry.getValue().size())
-                .setShortened(entry.getValue().size() > VALUE_BYTES)
+                .setValueSize(size)
+                .setShortened(size > Math.min(VALUE_BYTES, entry.getValue().size()))
                 .setVersion(entry.getVersion())
                 .setType(ValueTypes.name(entry.getType()))
-                .setFields(entry.getFields());
+                .setFields(isString ? 0 : entry.getFields());
         if (entry.hasRemainingMillis()) {
             key.setRemainingMillis(entry.getRemainingMillis());
         }

@@ -124,7 +124,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
             var entry = ScanEntry.newBuilder()
                     .setKey(row.key())
                     .setValue(
-                            row.value().isCollection()
+                            row.value().isCollection() || row.value().isHeaderOfString()
                                     ? ByteString.EMPTY
                                     : UnsafeByteOperations.unsafeWrap(
                                             row.value().bytes()))

@@ -332,7 +332,7 @@ final class ChangeReplay {
         long restore(Event header, Rows rows) throws IOException, RocksDBException {
             elements = 0;
             var key = header.getKey();
-            if (header.getType() == ValueType.VALUE_TYPE_STRING) {
+            if (ReplayedRows.isOrdinaryString(header)) {
                 var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
                 for (Event part = next(key); part != null; part = next(key)) {
                     part.getFieldsList().forEach(chunk -> string.add(chunk.getName(), chunk.getValue()));

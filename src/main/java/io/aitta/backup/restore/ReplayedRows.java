@@ -119,7 +119,7 @@ final class ReplayedRows implements AutoCloseable {
     void forEach(ChangeReplay.Rows rows) throws RocksDBException, IOException {
         visit(KEYS, (key, row) -> {
             var header = Event.parseFrom(row);
-            if (header.getKind() != Event.Kind.KIND_SET && isString(header)) {
+            if (header.getKind() != Event.Kind.KIND_SET && isOrdinaryString(header)) {
                 rows.row(assembled(header));
                 return;
             }
@@ -158,6 +158,11 @@ final class ReplayedRows implements AutoCloseable {
 
     private static boolean isString(Event event) {
         return event.getType() == ValueType.VALUE_TYPE_STRING;
+    }
+
+    /** Whether a header is that of a chunked string that fits into memory. A large bitmap is passed on like a collection. */
+    static boolean isOrdinaryString(Event header) {
+        return isString(header) && !Chunks.isLargeBitmap(header.getValue());
     }
 
     private Event assembled(Event header) throws RocksDBException, IOException {

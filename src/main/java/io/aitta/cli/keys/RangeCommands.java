@@ -160,6 +160,8 @@ final class RangeCommands {
                 printLine(entry.key());
             } else if (entry.type() == ValueType.VALUE_TYPE_JSON) {
                 printLine(entry.key(), "\t(a JSON document)");
+            } else if (entry.isLargeBitmap()) {
+                printLine(entry.key(), "\t(a bitmap, bytes: " + entry.fields() + ")");
             } else if (entry.type() != ValueType.VALUE_TYPE_STRING) {
                 printLine(entry.key(), "\t(a " + ValueTypes.name(entry.type()) + ", elements: " + entry.fields() + ")");
             } else {
@@ -171,7 +173,7 @@ final class RangeCommands {
             var json = Json.object();
             Values.putKey(json, "key", entry.key());
             Values.put(json, entry.value(), hex);
-            if (keysOnly || entry.type() != ValueType.VALUE_TYPE_STRING) {
+            if (keysOnly || entry.type() != ValueType.VALUE_TYPE_STRING || entry.isLargeBitmap()) {
                 json.remove("value");
                 json.remove("encoding");
             }

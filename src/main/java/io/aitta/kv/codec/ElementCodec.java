@@ -13,6 +13,7 @@ import io.aitta.kv.json.JsonBudget;
 import io.aitta.kv.json.JsonDocument;
 import io.aitta.kv.json.JsonInput;
 import io.aitta.kv.json.Pieces;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.HashSummary;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
@@ -102,6 +103,7 @@ public final class ElementCodec {
 
     private Optional<Element> elementOf(ByteString name, ByteString value) {
         return switch (type) {
+            case VALUE_TYPE_STRING -> Optional.of(Element.of(Chunks.offsetOf(name), value));
             case VALUE_TYPE_LIST -> ListValue.isItem(name) ? Optional.of(Element.of(value)) : Optional.empty();
             case VALUE_TYPE_SET -> SetValue.memberOf(name).map(member -> Element.of(member));
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name).map(member -> Element.of(member, score(value)));
@@ -329,9 +331,11 @@ public final class ElementCodec {
     /**
      * The number of elements of a collection. This differs from the number of rows: sets and sorted sets, for example,
      * have two rows for each member. The fields of a hash count until they are removed, even if they have expired.
+     * For the header of a string, it is the string's length.
      */
     public static long length(Value header) {
         return switch (header.type()) {
+            case VALUE_TYPE_STRING -> header.isHeaderOfString() ? header.length() : 0;
             case VALUE_TYPE_LIST -> ListValue.size(header.fields(), metadata(header));
             case VALUE_TYPE_SET -> header.fields() / 2;
             case VALUE_TYPE_SORTED_SET -> SortedSetValue.size(header.fields(), metadata(header));

@@ -15,6 +15,7 @@ import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
 import io.aitta.kv.types.ListValue;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.FieldRange;
@@ -103,7 +104,10 @@ public final class RedisEdits {
     public static List<Element> load(ByteString key, ValueType type, List<Element> elements) {
         var edit = new RedisEdits(key);
         switch (type) {
-            case VALUE_TYPE_STRING -> edit.addEach("SET", elements);
+            case VALUE_TYPE_STRING -> {
+                String name = StringParts.isWhole(type, elements) ? "SET" : "SETRANGE";
+                elements.forEach(element -> edit.commands.add(Element.of(name, key).and(element.items())));
+            }
             case VALUE_TYPE_LIST -> edit.addEach("RPUSH", elements);
             case VALUE_TYPE_SET -> edit.addEach("SADD", elements);
             case VALUE_TYPE_SORTED_SET ->

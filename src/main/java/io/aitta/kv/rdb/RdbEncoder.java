@@ -1,9 +1,12 @@
 package io.aitta.kv.rdb;
 
+import com.google.protobuf.ByteString;
 import io.aitta.kv.types.ArrayValue;
 import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.v1.ValueType;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes one value for DUMP or for an RDB file, in the oldest encoding that holds it. The encoding is known after the
@@ -29,7 +32,7 @@ public abstract class RdbEncoder {
             case VALUE_TYPE_SET -> new Plain(Rdb.SET, sections.get());
             case VALUE_TYPE_SORTED_SET -> new Plain(Rdb.ZSET, sections.get());
             case VALUE_TYPE_JSON -> new Plain(RdbJson.MODULE_VALUE, Section.inMemory());
-            case VALUE_TYPE_STRING -> new Plain(Rdb.STRING, Section.inMemory());
+            case VALUE_TYPE_STRING -> new OfString(sections);
             case VALUE_TYPE_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalArgumentException("unknown type of value");
         };
     }
@@ -78,13 +81,67 @@ public abstract class RdbEncoder {
         @Override
         public void writeTo(RdbOutput out) {
             switch (encoding) {
-                case Rdb.STRING -> elements.forEach(value -> out.string(value.get(0)));
                 case RdbJson.MODULE_VALUE -> elements.forEach(text -> RdbJson.write(out, text.get(0)));
                 case Rdb.ZSET ->
                     out.each(elements, member -> out.string(member.get(0))
                             .littleEndian(Double.doubleToLongBits(member.score()), Long.BYTES));
                 default -> out.each(elements, item -> out.string(item.get(0)));
             }
+        }
+    }
+
+    private static final class OfString extends RdbEncoder {
+        private static final ByteString ZEROS = ByteString.copyFrom(new byte[64 << 10]);
+
+        private final Supplier<Section> sections;
+        private ByteString whole = ByteString.EMPTY;
+
+        /** Null unless the string comes in {@link StringParts}. */
+        private @Nullable Section parts;
+
+        private long length;
+
+        OfString(Supplier<Section> sections) {
+            this.sections = sections;
+        }
+
+        @Override
+        public void add(Element element) {
+            if (element.items().size() == 1) {
+                whole = element.get(0);
+                return;
+            } else if (parts == null) {
+                parts = sections.get();
+            }
+            parts.add(element);
+            length = StringParts.endOf(element);
+        }
+
+        @Override
+        public RdbVersion version() {
+            return RdbVersion.REDIS_5;
+        }
+
+        @Override
+        public int encoding() {
+            return Rdb.STRING;
+        }
+
+        @Override
+        public void writeTo(RdbOutput out) {
+            if (parts == null) {
+                out.string(whole);
+                return;
+            }
+            out.length(length);
+            long[] written = {0};
+            parts.forEach(part -> {
+                for (long gap = part.number(0) - written[0]; gap > 0; gap -= ZEROS.size()) {
+                    out.raw(ZEROS.substring(0, (int) Math.min(gap, ZEROS.size())));
+                }
+                out.raw(part.get(1));
+                written[0] = StringParts.endOf(part);
+            });
         }
     }
 

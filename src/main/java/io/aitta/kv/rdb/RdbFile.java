@@ -5,6 +5,7 @@ import static com.google.common.base.Preconditions.checkArgument;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.proto.v1.ValueType;
 import java.io.DataInput;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -167,13 +168,19 @@ public final class RdbFile {
             visitor.unsupported(database, key, RdbJson.problem(moduleId));
         } else {
             try {
-                var value = isOfModule ? Rdb.document(in, moduleId) : Rdb.read(in, encoding);
+                var value = isOfModule ? Rdb.document(in, moduleId) : readValue(encoding);
                 visitor.key(database, key, expiresAtMillis, value);
             } catch (IllegalArgumentException e) {
                 throw new IllegalArgumentException(describe(database, key) + ": " + e.getMessage(), e);
             }
         }
         expiresAtMillis = 0;
+    }
+
+    private Rdb.StreamedValue readValue(int encoding) {
+        return encoding == Rdb.STRING
+                ? new Rdb.StreamedValue(ValueType.VALUE_TYPE_STRING, in.stringInParts())
+                : Rdb.read(in, encoding);
     }
 
     /** Skips the items after a module's id, which each begin with a type code. Returns whether any is not the integer 0. */

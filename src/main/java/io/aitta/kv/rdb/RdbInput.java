@@ -3,9 +3,11 @@ package io.aitta.kv.rdb;
 import static com.google.common.base.Preconditions.checkArgument;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.BigEndian;
+import io.aitta.kv.rows.Chunks;
+import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -137,8 +139,28 @@ final class RdbInput {
         return LongStream.range(0, count).mapToObj(index -> readOne.get());
     }
 
-    ByteString string() {
+    /** Reads the value of a key that is a string. A large one is read in {@link StringParts}, as the stream is consumed. */
+    Stream<Element> stringInParts() {
         int first = unsignedByte();
+        if (first >= 0xc0 && first != 0xc3) {
+            return StringParts.of(string(first));
+        }
+        long stored = first == 0xc3 ? length() : length(first);
+        long size = first == 0xc3 ? length() : stored;
+        if (size <= StringParts.MAX_WHOLE_BYTES || size > Chunks.MAX_LENGTH) {
+            return Stream.of(new Element(List.of(first == 0xc3 ? decompress(stored, size) : plainString(size))));
+        } else if (first == 0xc3) {
+            var compressed = new Lzf(this, stored, size);
+            return StringParts.read((int) size, (offset, count) -> compressed.read(count));
+        }
+        return StringParts.read((int) size, (offset, count) -> take(count));
+    }
+
+    ByteString string() {
+        return string(unsignedByte());
+    }
+
+    private ByteString string(int first) {
         return charge(
                 switch (first) {
                     case 0xc0, 0xc1, 0xc2 -> decimal(littleEndian(1 << first - 0xc0));
@@ -166,7 +188,6 @@ final class RdbInput {
         return ByteString.copyFromUtf8(Double.toString(Double.longBitsToDouble(littleEndian(Long.BYTES))));
     }
 
-    /** LZF: each control byte begins either a run of literals or a back reference. */
     private ByteString decompress(long compressed, long size) {
         if (size < 0 || size > budget) {
             throw new Rdb.TooLarge();
@@ -174,23 +195,7 @@ final class RdbInput {
         if (size > maxStringBytes) {
             return skipString(compressed, size);
         }
-        String corrupt = "a compressed string is corrupt";
-        checkArgument(compressed <= maxStringBytes, corrupt);
-        byte[] in = take(compressed).toByteArray();
-        var out = new byte[(int) size];
-        for (int at = 0, from = 0; at < out.length; ) {
-            checkArgument(from < in.length, corrupt);
-            int control = in[from++] & 0xff;
-            int code = control >> 5;
-            checkArgument(in.length - from >= (code == 0 ? control + 1 : code == 7 ? 2 : 1), corrupt);
-            int count = code == 0 ? control + 1 : code + 2 + (code == 7 ? in[from++] & 0xff : 0);
-            int distance = code == 0 ? 0 : ((control & 0x1f) << 8 | in[from++] & 0xff) + 1;
-            checkArgument(distance <= at && count <= out.length - at, corrupt);
-            for (int end = at + count; at < end; at++) {
-                out[at] = code == 0 ? in[from++] : out[at - distance];
-            }
-        }
-        return UnsafeByteOperations.unsafeWrap(out);
+        return new Lzf(this, compressed, size).read((int) size);
     }
 
     List<ByteString> intset() {

@@ -7,6 +7,7 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rdb.Rdb;
@@ -18,6 +19,8 @@ import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.ListValue;
+import io.aitta.kv.types.StringParts;
+import io.aitta.kv.types.StringValue;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.RedisReply;
@@ -143,7 +146,7 @@ public final class DumpCommands {
 
     /**
      * {@code RESTOREPART key ttl type offset NX|REPLACE [ABSTTL] (count item ...) ...}. The command is idempotent. The
-     * part with offset 0 creates the key. With ABSTTL, ttl is a Unix time in milliseconds.
+     * part with offset 0 creates the key. The elements of a string are {@link StringParts}. With ABSTTL, ttl is a Unix time in milliseconds.
      *
      * <p>The reply is 1 if the part is stored. It is 0 if NX has kept an existing key, if a later part finds the key
      * missing, or if the expiry time has passed, in which case the key is deleted. A later part of a hash creates a
@@ -152,7 +155,11 @@ public final class DumpCommands {
     private static Action restorePart(Invocation call) {
         var key = call.bytes(1);
         long millis = nonNegative(call, 2, "TTL");
-        var type = collectionType(call, 3);
+        var type = ValueTypes.named(call.text(3)).orElseThrow(RedisException::syntax);
+        if (type == VALUE_TYPE_STRING) {
+            RedisException.requireEnabled(
+                    Feature.LARGE_BITMAPS, call.table().getClusterVersion(), "RESTOREPART of a large string");
+        }
         long offset = nonNegative(call, 4, "offset");
         boolean ifAbsent = call.choice(5, "NX", "REPLACE") == 0;
         boolean isAbsolute = call.word(6).equals("ABSTTL");
@@ -168,6 +175,13 @@ public final class DumpCommands {
                 return Replies.flag(false);
             }
             boolean isNew = offset == 0 || !exists;
+            if (type == VALUE_TYPE_STRING) {
+                checkParts(call.table(), elements);
+                var string = isNew ? StringValue.replace(keys, key, expiresAt) : StringValue.open(keys, key, 0);
+                string.writeParts(elements, call.table().getMaxValueBytes());
+                string.save(KeyspaceEvent.RESTORE);
+                return Replies.flag(true);
+            }
             var rows = isNew ? Elements.replace(keys, key, type, 0) : call.open(keys, 1, type);
             if (isNew) {
                 rows.expireAt(expiresAt);
@@ -233,6 +247,14 @@ public final class DumpCommands {
             if (element.get(i).size() > limit) {
                 throw RedisException.tooLarge("string", limit);
             }
+        }
+    }
+
+    /** @throws RedisException unless the elements are {@link StringParts} within the limit of the table */
+    public static void checkParts(TableSettings table, List<Element> elements) {
+        for (var element : elements) {
+            RedisException.require(StringParts.isPart(element), "Bad data format: a part is an offset and some bytes");
+            Bitmaps.checkLength(table, StringParts.endOf(element));
         }
     }
 

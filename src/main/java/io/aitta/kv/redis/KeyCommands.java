@@ -19,6 +19,7 @@ import io.aitta.kv.types.PackedRows;
 import io.aitta.kv.types.Strings;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.LinkedHashSet;
+import java.util.Optional;
 import java.util.Set;
 
 /** Commands on keys of any type. */
@@ -256,12 +257,12 @@ public final class KeyCommands {
     }
 
     /**
-     * Copies or renames a key. The key is part of the name of every stored row, so even renaming a collection rewrites
+     * Copies or renames a key. The key is part of the name of every stored row, so even renaming a collection or a large bitmap rewrites
      * all its rows.
      */
     private static void copy(KeySpace keys, ByteString from, StoredValue value, ByteString to, boolean moves)
             throws Rejected {
-        var string = Strings.getIfString(keys, from);
+        var string = Chunks.isLargeBitmap(value) ? Optional.<ByteString>empty() : Strings.getIfString(keys, from);
         Elements copy = null;
         if (string.isEmpty()) {
             // A collection that is far too large fails at once, instead of delaying its partition for seconds.
@@ -333,7 +334,7 @@ public final class KeyCommands {
                 return Replies.NIL;
             }
             if (Chunks.isChunked(current.get())) {
-                return Replies.integer(key.size() + Chunks.length(current.get()));
+                return Replies.integer(key.size() + Chunks.storedBytes(current.get()));
             }
             long ownBytes = (long) key.size() + current.get().getValue().size();
             long rows = current.get().getFields();

@@ -2,7 +2,6 @@ package io.aitta.kv.rows;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
@@ -12,7 +11,11 @@ import java.util.stream.IntStream;
 /**
  * How a large string is stored: like a collection, as a header and rows. The header's metadata is the string's length.
  * A row holds one chunk, and its name is the chunk's index. Chunks may be missing or short, and the missing bytes read
- * as zero, so a sparse bitmap takes little space. At least one chunk exists.
+ * as zero, so a sparse bitmap takes little space. The chunk with the last byte always exists.
+ *
+ * <p>A <em>large bitmap</em> is a string that writes at offsets have made larger than an ordinary value. One more byte in its
+ * metadata says so, because the limits for values differ between clusters. Such a string may exceed the heap, so scans leave out its
+ * bytes, and it is copied chunk by chunk.
  */
 public final class Chunks {
     /** The size of a full chunk. It is part of the format of log entries, the store and backups. */
@@ -24,7 +27,33 @@ public final class Chunks {
      */
     public static final int MAX_UNCHUNKED = 16 << 10;
 
+    /** The maximum length of any string, as in Redis: 2^32 bits. */
+    public static final int MAX_LENGTH = 512 << 20;
+
+    private static final ByteString LARGE_BITMAP = ByteString.copyFrom(new byte[] {1});
+
+    /** Gets a stored chunk, and returns whether to continue. */
+    @FunctionalInterface
+    public interface Visitor {
+        /** @param offset the position of the first byte in the string */
+        boolean visit(int offset, ByteString bytes);
+    }
+
     private Chunks() {}
+
+    public static boolean isLargeBitmap(StoredValue row) {
+        return isChunked(row) && isLargeBitmap(row.getValue());
+    }
+
+    /** @param metadata of a chunked string */
+    public static boolean isLargeBitmap(ByteString metadata) {
+        return metadata.size() > Integer.BYTES;
+    }
+
+    /** An upper bound for the stored bytes of a string, which excludes its gaps. */
+    public static long storedBytes(StoredValue row) {
+        return isChunked(row) ? Math.min(length(row), row.getFields() * BYTES) : length(row);
+    }
 
     /** Whether a key's row is the header of a chunked string. */
     public static boolean isChunked(StoredValue row) {
@@ -43,6 +72,10 @@ public final class Chunks {
 
     public static ByteString metadata(int length) {
         return BigEndian.encode(length, Integer.BYTES);
+    }
+
+    public static ByteString metadata(int length, boolean isLargeBitmap) {
+        return isLargeBitmap ? metadata(length).concat(LARGE_BITMAP) : metadata(length);
     }
 
     /** The number of chunks that cover a string of {@code length} bytes. */
@@ -80,17 +113,25 @@ public final class Chunks {
     /** Reads the bytes from {@code from} to {@code to} (exclusive, and at most the length) of a chunked string. */
     public static ByteString read(RowReader rows, ByteString key, int from, int to) {
         var range = new Assembler(from, to);
+        visit(rows, key, from, to, (offset, chunk) -> {
+            range.add(offset, chunk);
+            return true;
+        });
+        return range.bytes();
+    }
+
+    /** Visits the stored chunks that may have bytes from {@code from} to {@code to} (exclusive), in order. */
+    public static void visit(RowReader rows, ByteString key, int from, int to, Visitor visitor) {
         if (from < to) {
             byte[] first = RowLayout.field(key, name(from / BYTES));
             int nameAt = first.length - Integer.BYTES;
-            rows.visit(first, RowLayout.field(key, name(count(to))), (rowKey, row) -> {
-                range.add(
-                        ByteString.copyFrom(rowKey, nameAt, Integer.BYTES),
-                        rows.parse(StoredField.parser(), row).getValue());
-                return true;
-            });
+            rows.visit(
+                    first,
+                    RowLayout.field(key, name(count(to))),
+                    (rowKey, row) -> visitor.visit(
+                            offsetOf(ByteString.copyFrom(rowKey, nameAt, Integer.BYTES)),
+                            RowCodec.decodeField(row, rows)));
         }
-        return range.bytes();
     }
 
     /**
@@ -127,7 +168,11 @@ public final class Chunks {
         }
 
         public void add(ByteString name, ByteString chunk) {
-            int at = offsetOf(name) - from;
+            add(offsetOf(name), chunk);
+        }
+
+        private void add(int offset, ByteString chunk) {
+            int at = offset - from;
             int begin = Math.max(0, -at);
             int end = Math.min(chunk.size(), bytes.length - at);
             if (begin < end) {

@@ -133,6 +133,11 @@ public abstract class KeySpace {
         return lookups;
     }
 
+    /** False in a view of values. */
+    public boolean hasRows() {
+        return rows != null;
+    }
+
     /** The partition's rows. Must not be called on a view of values. */
     public MeteredRows rows() {
         return requireNonNull(rows, "a view of values has no rows");

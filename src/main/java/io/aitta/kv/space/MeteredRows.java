@@ -235,9 +235,14 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         return timeLimit.exceeded(earnedNanos, diskNanos);
     }
 
-    /** The size limit for the changes of the current operation, in bytes. */
+    /** The size limit for the changes of the current operation, and for a bitmap that it reads at once, in bytes. */
     public int maxBytes() {
         return maxBytes;
+    }
+
+    /** Sets {@link #maxBytes} for a read, which has no savepoint. */
+    public void limitTo(int operationBytes) {
+        maxBytes = operationBytes;
     }
 
     public RowBatch batch() {

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
  *
  * <pre>
  * string, list, set   value
+ * a large string      offset bytes: see {@link StringParts}
  * hash                field value [expires-at-millis]
  * zset                member score
  * ReJSON-RL           the whole text of the JSON document, as its only element

@@ -7,9 +7,11 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -20,29 +22,42 @@ import org.jspecify.annotations.Nullable;
  * {@link Chunks} that it touches. Writes are buffered and visible to this handle's reads, until {@link #save} logs them.
  */
 public final class StringValue {
+    /** BITFIELD may read any number of chunks, so only a few are kept. */
+    private static final int MAX_LOADED_CHUNKS = 16;
+
     private final KeySpace keys;
     private final ByteString key;
-    private final long timeToLiveMillis;
 
-    /** The key's row when it was opened. */
+    /** In Unix milliseconds; 0 for never. */
+    private final long expiresAtMillis;
+
+    /** The key's row when it was opened; the default instance for a new string. */
     private final StoredValue row;
+
+    /** Whether {@link #save} must delete what the key holds. */
+    private final boolean isReplacement;
 
     /** The stored chunks; null unless the stored string is chunked. */
     private final @Nullable Elements stored;
 
-    /** The stored chunks that have been read so far, by index. The value is empty for a chunk that does not exist. */
+    /** The stored chunks that were read last, by index. The value is empty for a chunk that does not exist. */
     private final Map<Integer, Optional<ByteString>> loaded = new HashMap<>();
 
     private final Map<Integer, ByteString> written = new TreeMap<>();
+    private long writtenBytes;
     private int length;
+    private boolean isLargeBitmap;
 
-    private StringValue(KeySpace keys, ByteString key, long timeToLiveMillis) throws Rejected {
+    private StringValue(KeySpace keys, ByteString key, StoredValue row, long expiresAtMillis, boolean isReplacement)
+            throws Rejected {
         this.keys = keys;
         this.key = key;
-        this.timeToLiveMillis = timeToLiveMillis;
-        row = keys.get(key, VALUE_TYPE_STRING).orElse(StoredValue.getDefaultInstance());
+        this.row = row;
+        this.expiresAtMillis = expiresAtMillis;
+        this.isReplacement = isReplacement;
         stored = Chunks.isChunked(row) ? elements() : null;
         length = Chunks.length(row);
+        isLargeBitmap = Chunks.isLargeBitmap(row);
     }
 
     /**
@@ -52,11 +67,33 @@ public final class StringValue {
      * @throws Rejected if the key holds a collection
      */
     public static StringValue open(KeySpace keys, ByteString key, long timeToLiveMillis) throws Rejected {
-        return new StringValue(keys, key, timeToLiveMillis);
+        var row = keys.get(key, VALUE_TYPE_STRING).orElse(null);
+        return row == null
+                ? new StringValue(keys, key, StoredValue.getDefaultInstance(), keys.expiresAt(timeToLiveMillis), false)
+                : new StringValue(keys, key, row, row.getExpiresAtMillis(), false);
+    }
+
+    /**
+     * An empty string that, when saved, replaces whatever the key holds.
+     *
+     * @param expiresAtMillis in Unix milliseconds; 0 for never
+     */
+    public static StringValue replace(KeySpace keys, ByteString key, long expiresAtMillis) throws Rejected {
+        return new StringValue(keys, key, StoredValue.getDefaultInstance(), expiresAtMillis, true);
     }
 
     private Elements elements() throws Rejected {
-        return Elements.open(keys, key, VALUE_TYPE_STRING, timeToLiveMillis);
+        return Elements.open(keys, key, VALUE_TYPE_STRING, 0);
+    }
+
+    /** See {@link Chunks#isLargeBitmap}. */
+    public boolean isLargeBitmap() {
+        return isLargeBitmap;
+    }
+
+    /** Makes the string a large bitmap. The caller checks that the cluster's version allows that. */
+    public void becomeLargeBitmap() {
+        isLargeBitmap = true;
     }
 
     public int length() {
@@ -66,12 +103,18 @@ public final class StringValue {
     /**
      * A copy of the bytes from {@code from} to {@code to} (exclusive). Positions beyond the end of the string read as
      * zero.
+     *
+     * @throws MeteredRows.LimitExceeded if the range of a large bitmap is too large for a reply
      */
     public ByteString read(int from, int to) {
+        if (isLargeBitmap && !Strings.fitsReply(keys, to - from)) {
+            throw Strings.tooLargeToRead(to - from);
+        }
         int first = from / Chunks.BYTES;
         int end = Chunks.count(Math.min(to, length));
         // One seek is cheaper than many lookups.
         if (stored != null && written.isEmpty() && end - first > 2) {
+            keys.hold(to - from);
             return Chunks.read(keys.rows(), key, from, to);
         }
         var range = new Chunks.Assembler(from, to);
@@ -79,6 +122,18 @@ public final class StringValue {
             range.add(Chunks.name(index), chunk(index));
         }
         return range.bytes();
+    }
+
+    /**
+     * Visits the stored bytes from {@code from} to {@code to} (exclusive, and at most the length), in order. The visitor may also
+     * get bytes outside of that range. The bytes that it does not get are zero. Nothing may have been written.
+     */
+    public void visit(int from, int to, Chunks.Visitor visitor) {
+        if (stored == null) {
+            visitor.visit(0, row.getValue());
+        } else {
+            Chunks.visit(keys.rows(), key, from, to, visitor);
+        }
     }
 
     private ByteString chunk(int index) {
@@ -92,6 +147,9 @@ public final class StringValue {
     }
 
     private Optional<ByteString> storedChunk(int index) {
+        if (loaded.size() > MAX_LOADED_CHUNKS) {
+            loaded.clear();
+        }
         return stored == null || index >= Chunks.count(Chunks.length(row))
                 ? Optional.empty()
                 : loaded.computeIfAbsent(index, unread -> stored.get(Chunks.name(index)));
@@ -113,10 +171,23 @@ public final class StringValue {
             byte[] chunk = new byte[Math.max(old.size(), at + count)];
             old.copyTo(chunk, 0);
             bytes.substring(done, done + count).copyTo(chunk, at);
-            written.put(index, UnsafeByteOperations.unsafeWrap(chunk));
+            var replaced = written.put(index, UnsafeByteOperations.unsafeWrap(chunk));
+            int addedBytes = replaced == null ? MeteredRows.ROW_OVERHEAD + chunk.length : chunk.length - replaced.size();
+            writtenBytes += addedBytes;
+            keys.rows().requireWritable(writtenBytes);
+            keys.hold(addedBytes);
             done += count;
         }
         length = Math.max(length, offset + bytes.size());
+    }
+
+    /**
+     * Writes {@link StringParts}, which the caller has checked. The string becomes a large bitmap only if it exceeds the size limit
+     * of values, because a large ordinary value is copied in parts too.
+     */
+    public void writeParts(List<Element> parts, int maxValueBytes) {
+        parts.forEach(part -> write((int) part.number(0), part.get(1)));
+        isLargeBitmap |= length > maxValueBytes;
     }
 
     /** Whether any bytes have been written. */
@@ -131,9 +202,12 @@ public final class StringValue {
      * @param event the name of the Redis keyspace event, such as {@code append}
      */
     public void save(KeyspaceEvent event) throws Rejected {
-        if (length <= Chunks.MAX_UNCHUNKED) {
-            keys.put(key, read(0, length), keys.keptExpiry(key, timeToLiveMillis), event);
+        if (length <= Chunks.MAX_UNCHUNKED && !isLargeBitmap) {
+            keys.put(key, read(0, length), expiresAtMillis, event);
             return;
+        }
+        if (isReplacement) {
+            keys.delete(key, KeyspaceEvent.SILENT);
         }
         // A string that outgrows its row moves to chunks.
         for (int index = 0; stored == null && index < Chunks.count(Chunks.length(row)); index++) {
@@ -147,7 +221,8 @@ public final class StringValue {
                 chunks.insert(Chunks.name(index), chunk);
             }
         });
-        chunks.setMetadata(Chunks.metadata(length));
+        chunks.setMetadata(Chunks.metadata(length, isLargeBitmap));
+        chunks.expireAt(expiresAtMillis);
         chunks.touch();
         chunks.save(event);
     }

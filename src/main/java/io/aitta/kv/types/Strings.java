@@ -5,12 +5,13 @@ import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
+import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ValueType;
+import java.util.Locale;
 import java.util.Optional;
-import java.util.OptionalLong;
 
 /**
  * The string type, for gRPC and Redis alike. Methods throw {@link Rejected} before they write, for example if the key
@@ -35,13 +36,39 @@ public final class Strings {
         return whole(keys, key, row).getValue();
     }
 
-    /** See {@link Chunks#whole}. */
+    /**
+     * See {@link Chunks#whole}.
+     *
+     * @throws MeteredRows.LimitExceeded if the string {@link #isTooLargeToRead}
+     */
     public static StoredValue whole(KeySpace keys, ByteString key, StoredValue row) {
         if (!Chunks.isChunked(row)) {
             return row;
+        } else if (isTooLargeToRead(keys, row)) {
+            throw tooLargeToRead(Chunks.length(row));
         }
         keys.hold(Chunks.length(row));
         return Chunks.whole(keys.rows(), key, row);
+    }
+
+    /** Whether a key's row is that of a large bitmap which exceeds the size limit of a reply. */
+    public static boolean isTooLargeToRead(KeySpace keys, StoredValue row) {
+        return Chunks.isLargeBitmap(row) && !fitsReply(keys, Chunks.length(row));
+    }
+
+    /** A view of values has the header of a string only if the replica has found the string too large. */
+    static boolean fitsReply(KeySpace keys, int bytes) {
+        return keys.hasRows() && bytes <= keys.rows().maxBytes();
+    }
+
+    public static MeteredRows.LimitExceeded tooLargeToRead(long bytes) {
+        return new MeteredRows.LimitExceeded(
+                ErrorReason.RESPONSE_TOO_LARGE,
+                String.format(
+                        Locale.ROOT,
+                        "%,d bytes of a bitmap are more than one request may read at once (aitta.limits.request-bytes); read"
+                                + " it in smaller parts, with the Redis command GETRANGE",
+                        bytes));
     }
 
     /** Whether a key exists and has this value. */
@@ -53,25 +80,22 @@ public final class Strings {
     }
 
     /**
-     * Writes bytes into a value, and returns its new length.
+     * Appends bytes to a value, and returns its new length.
      *
-     * @param offset where the bytes go; a gap before them is filled with zero bytes. Empty: at the end
      * @param maxBytes the maximum size of the resulting value
      */
-    public static int write(
-            KeySpace keys, ByteString key, OptionalLong offset, ByteString bytes, long maxBytes, long timeToLiveMillis)
+    public static int append(KeySpace keys, ByteString key, ByteString bytes, int maxBytes, long timeToLiveMillis)
             throws Rejected {
         var string = StringValue.open(keys, key, timeToLiveMillis);
-        long begin = offset.orElse(string.length());
-        long end = begin + bytes.size();
-        if (Long.compareUnsigned(begin, maxBytes) > 0 || Long.compareUnsigned(end, maxBytes) > 0) {
+        long end = (long) string.length() + bytes.size();
+        if (end > maxBytes) {
             throw new Rejected(
                     ErrorReason.VALUE_TOO_LARGE,
-                    "the value has " + string.length() + " bytes and would have " + Long.toUnsignedString(end)
-                            + "; a value has at most " + Long.toUnsignedString(maxBytes));
+                    "the value has " + string.length() + " bytes and would have " + end + "; a value has at most "
+                            + maxBytes);
         }
-        string.write((int) begin, bytes);
-        string.save(offset.isEmpty() ? KeyspaceEvent.APPEND : KeyspaceEvent.SETRANGE);
+        string.write(string.length(), bytes);
+        string.save(KeyspaceEvent.APPEND);
         return string.length();
     }
 

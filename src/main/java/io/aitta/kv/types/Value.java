@@ -1,5 +1,7 @@
 package io.aitta.kv.types;
 
+import com.google.protobuf.ByteString;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ValueType;
@@ -11,8 +13,8 @@ import java.util.OptionalLong;
  * @param bytes the string, from empty up to the table's size limit, or a collection's metadata; must not be modified
  * @param version the revision of the partition in which the key was last written, above 0
  * @param expiresAtMillis wall-clock time from which the key counts as missing; 0 means never
- * @param fields number of rows of the collection; 0 for a string. Only {@code ReplicaStore.View.everything} returns
- *     the header of a chunked string instead of its bytes
+ * @param fields number of rows of the collection; 0 for a string. {@code ReplicaStore.View.everything} returns
+ *     the header of a chunked string instead of its bytes. Other reads do so only for a large bitmap
  */
 public record Value(byte[] bytes, long version, long expiresAtMillis, long fields, ValueType type) {
     public Value(byte[] bytes, long version, long expiresAtMillis) {
@@ -40,6 +42,16 @@ public record Value(byte[] bytes, long version, long expiresAtMillis, long field
             return OptionalLong.empty();
         }
         return OptionalLong.of(Math.max(1, expiresAtMillis - nowMillis));
+    }
+
+    /** Whether this is the header of a chunked string, and lacks its bytes. */
+    public boolean isHeaderOfString() {
+        return type == ValueType.VALUE_TYPE_STRING && fields > 0;
+    }
+
+    /** The length of a string in bytes, even if this is only its header. */
+    public int length() {
+        return isHeaderOfString() ? Chunks.lengthIn(ByteString.copyFrom(bytes)) : bytes.length;
     }
 
     public boolean isCollection() {

@@ -99,7 +99,7 @@ final class RocksView implements ReplicaStore.View {
                     skipped++;
                 } else {
                     var value = Value.of(keysOnly ? Chunks.withoutBytes(stored) : stored);
-                    if (!keysOnly && Chunks.isChunked(stored)) {
+                    if (!keysOnly && Chunks.isChunked(stored) && !Chunks.isLargeBitmap(stored)) {
                         value = assembled(key, stored);
                         readBytes += value.bytes().length;
                     }

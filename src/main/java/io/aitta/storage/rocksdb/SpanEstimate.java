@@ -58,7 +58,7 @@ final class SpanEstimate {
             var stored = Rows.parse(StoredValue.parser(), value);
             if (!Expiry.isExpired(stored, nowMillis)) {
                 keys++;
-                bytes += key.length - RowLayout.PREFIX_BYTES + Chunks.length(stored);
+                bytes += key.length - RowLayout.PREFIX_BYTES + Chunks.storedBytes(stored);
             }
             if (stored.getExpiresAtMillis() > nowMillis) {
                 expiring++;

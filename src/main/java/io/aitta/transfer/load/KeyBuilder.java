@@ -72,13 +72,13 @@ final class KeyBuilder {
             clear();
             first = part;
         }
-        if (first == null || first.type() != part.type()) {
+        if (first == null || first.type() != part.type() || first.isWholeString() != part.isWholeString()) {
             throw new IllegalArgumentException("a row continues the key, but the key's row with offset 0 is missing");
         }
         if (part.type() == ValueType.VALUE_TYPE_LIST && part.offset() != length) {
             boolean isRepeated = part.offset() + part.elements().size() <= length;
             checkArgument(isRepeated, "the list has %s elements, but a row continues it at %s", length, part.offset());
-        } else if (part.type() != ValueType.VALUE_TYPE_STRING) {
+        } else if (!part.isWholeString()) {
             collection.write(writes.addElements(
                     collection.reader(), key, part.type(), part.elements(), first.expiresAtMillis()));
             length += part.elements().size();
@@ -92,7 +92,7 @@ final class KeyBuilder {
         }
         if (Expiry.hasPassed(first.expiresAtMillis(), nowMillis)) {
             omissions.expired(key);
-        } else if (first.type() == ValueType.VALUE_TYPE_STRING) {
+        } else if (first.isWholeString()) {
             writes.putString(key, first.elements().get(0).get(0), first.expiresAtMillis(), out);
         } else {
             writeCollection();

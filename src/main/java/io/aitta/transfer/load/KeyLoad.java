@@ -3,14 +3,15 @@ package io.aitta.transfer.load;
 import com.google.common.collect.Iterators;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Release;
 import io.aitta.kv.DetachedWrites;
 import io.aitta.kv.redis.DumpCommands;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowSink;
-import io.aitta.kv.space.KeySpace;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.KeyLimits;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.transfer.Row;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -69,6 +70,8 @@ public final class KeyLoad implements AutoCloseable {
         this.directory = directory;
         this.memoryBytes = memoryBytes;
         this.limits = TableSettings.newBuilder()
+                .setClusterVersion(Release.CURRENT.maxVersion())
+                .setMaxBitmapBytes(limits.getBitmapBytes())
                 .setMaxKeyBytes(limits.getKeyBytes())
                 .setMaxValueBytes(limits.getValueBytes())
                 .setMaxNameBytes(limits.getNameBytes())
@@ -128,7 +131,11 @@ public final class KeyLoad implements AutoCloseable {
                     limits.getMaxValueBytes()));
         }
         try {
-            row.elements().forEach(element -> DumpCommands.checkSizes(limits, row.type(), element));
+            if (row.type() == ValueType.VALUE_TYPE_STRING && !row.isString()) {
+                DumpCommands.checkParts(limits, row.elements());
+            } else {
+                row.elements().forEach(element -> DumpCommands.checkSizes(limits, row.type(), element));
+            }
             return Optional.empty();
         } catch (RedisException tooLarge) {
             return Optional.of(tooLarge.withoutCode());
@@ -168,7 +175,7 @@ public final class KeyLoad implements AutoCloseable {
      */
     public synchronized TableLoader.Source rows(long version, long nowMillis, Omissions omissions) {
         return (slots, sink) -> {
-            var writes = new DetachedWrites(version, KeySpace.maxBytes(limits));
+            var writes = new DetachedWrites(version, limits);
             for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
                 try (var rows = new BucketRows(bucket, directory, memoryBytes / BUFFER_DIVISOR, sink);
                         var scratch = new ScratchRows(directory, memoryBytes / BUFFER_DIVISOR)) {

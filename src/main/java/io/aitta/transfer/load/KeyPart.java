@@ -7,18 +7,23 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import io.aitta.kv.rows.RowCodec;
 import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.v1.ValueType;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A string, or some elements of a collection, while {@link KeyLoad} sorts it.
+ * A string, or some elements of a collection or a large string, while {@link KeyLoad} sorts it.
  *
  * @param offset the number of elements in the key's earlier parts
  * @param elements empty if the part was rejected
  */
 record KeyPart(ValueType type, long offset, long expiresAtMillis, List<Element> elements) {
+    boolean isWholeString() {
+        return StringParts.isWhole(type, elements);
+    }
+
     byte[] encode() {
         int size = sizeOf(type.getNumber()) + sizeOf(offset) + sizeOf(expiresAtMillis);
         for (Element element : elements) {

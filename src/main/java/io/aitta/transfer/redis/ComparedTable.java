@@ -12,6 +12,7 @@ import io.aitta.client.ScanOptions;
 import io.aitta.common.Invariant;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
@@ -21,6 +22,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -78,7 +80,7 @@ record ComparedTable(AittaTable table) {
                         && IMPOSSIBLE_KEY.contains(failed.error().reason())) {
             return KeySummary.Missing::new;
         } else if (string instanceof ReadOutcome.Found found) {
-            value.add(ValueType.VALUE_TYPE_STRING, Element.of(found.value().bytes()));
+            addString(found.value().bytes(), value);
             if (found.value().timeToLive().isEmpty()) {
                 return () -> value.build(-1);
             }
@@ -95,12 +97,21 @@ record ComparedTable(AittaTable table) {
     }
 
     private void readValue(ByteString key, ValueType type, KeySummary.Builder value) {
-        if (type == ValueType.VALUE_TYPE_STRING) {
-            table.get(key).await().ifPresent(string -> value.add(type, Element.of(string.bytes())));
-        } else {
-            TableRows.readElements(
-                    command -> table.execute(command).await(), key, type, element -> value.add(type, element));
+        Function<List<ByteString>, RedisReply> commands = command -> table.execute(command).await();
+        if (type != ValueType.VALUE_TYPE_STRING) {
+            TableRows.readElements(commands, key, type, element -> value.add(type, element));
+            return;
         }
+        int length = (int) execute("STRLEN", key).await().getInteger();
+        if (length > StringParts.MAX_WHOLE_BYTES) {
+            TableRows.readParts(commands, key, length, part -> value.add(type, part));
+        } else {
+            table.get(key).await().ifPresent(string -> addString(string.bytes(), value));
+        }
+    }
+
+    private static void addString(ByteString string, KeySummary.Builder value) {
+        StringParts.of(string).forEach(element -> value.add(ValueType.VALUE_TYPE_STRING, element));
     }
 
     private static KeySummary finish(Supplier<KeySummary> started) {

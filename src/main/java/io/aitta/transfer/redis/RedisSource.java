@@ -3,13 +3,14 @@ package io.aitta.transfer.redis;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Exceptions;
-import io.aitta.common.SizeLimits;
 import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.stream.IdempotentIds;
 import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.types.ArrayValue;
 import io.aitta.kv.types.Element;
+import io.aitta.kv.types.StringParts;
 import io.aitta.transfer.Row;
 import io.aitta.transfer.RowSplitter;
 import java.io.IOException;
@@ -42,6 +43,10 @@ final class RedisSource implements AutoCloseable {
     private static final int PAGE_KEYS = 1_000;
     private static final int PAGE_ELEMENTS = 128;
     private static final int PREFETCHED_BYTES = 16 << 10;
+
+    /** A string up to this size is read with one command, so that it is consistent even if it is overwritten meanwhile. */
+    private static final int MAX_GET_BYTES = 64 << 20;
+
     private static final int MAX_DUMPED_BYTES = 8 << 20;
     private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)");
 
@@ -242,13 +247,17 @@ final class RedisSource implements AutoCloseable {
         var value = key.head;
         if (value.bytes().size() > PREFETCHED_BYTES) {
             long size = call("STRLEN", key.name).number();
-            if (size > SizeLimits.DEFAULT_REQUEST) {
+            if (size > Chunks.MAX_LENGTH) {
                 throw new JedisDataException("a value of " + size + " bytes is too large");
+            } else if (size > MAX_GET_BYTES) {
+                StringParts.read((int) size, (offset, count) -> call("GETRANGE", key.name, offset, offset + count - 1).bytes())
+                        .forEach(out::add);
+                return;
             }
             value = call("GET", key.name);
         }
         if (value.value != null) {
-            out.add(Element.of(value.bytes()));
+            StringParts.of(value.bytes()).forEach(out::add);
         }
     }
 

@@ -142,9 +142,9 @@ class RdbImportTest extends SingleNodeFixture {
 
     @Test
     void aStringBeyondEveryLimitIsNamedAndSkipped() throws IOException {
-        Path file = file(rdb("\0" + text("huge") + "\303\1\200\40\0\0\0x" + string("a", "1")));
+        Path file = file(rdb("\0" + text("huge") + "\303\1\200\40\0\0\1x" + string("a", "1")));
         var result = shell.runLine("import --on-error skip " + file);
-        assertThat(result.err()).contains("key 'huge': a value of 536,870,912 bytes");
+        assertThat(result.err()).contains("key 'huge': a value of 536,870,913 bytes");
         result.prints(2, "imported 1 keys, failed 1\n");
     }
 

@@ -7,6 +7,7 @@ import com.google.common.base.Enums;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.redis.Bitmaps;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.Invocation;
 import io.aitta.kv.redis.Keys;
@@ -15,26 +16,27 @@ import io.aitta.kv.redis.Ranks;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Registry;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.KeyspaceEvent;
 import io.aitta.kv.space.Rejected;
+import io.aitta.kv.types.StringParts;
 import io.aitta.kv.types.StringValue;
 import io.aitta.kv.types.Strings;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.OptionalLong;
 
 /** Commands on the bits of strings. Bit 0 is the highest bit of the first byte. */
 public final class BitCommands {
     private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
-    private static final long MAX_BITS = 1L << 32;
-
-    /** How many bytes of a string BITCOUNT and BITPOS read at a time. */
-    private static final int WINDOW_BYTES = 64 << 10;
+    private static final long MAX_BITS = 8L * Chunks.MAX_LENGTH;
 
     /**
-     * The limit for the bytes that BITOP processes. Short operands are padded with zeros, so the limit on the bytes
-     * that an operation reads would not bound this work.
+     * The limit for the bytes that BITOP processes at once. Short operands are padded with zeros, so their own sizes would not
+     * bound this work.
      */
     private static final int MAX_WORK_BYTES = SizeLimits.MAX_REQUEST;
 
@@ -109,9 +111,7 @@ public final class BitCommands {
     static StringValue open(Invocation call, KeySpace keys, long bits) throws Rejected {
         var string = StringValue.open(keys, call.bytes(1), call.defaultTimeToLiveMillis());
         long length = (bits + 7) / 8;
-        if (length > call.table().getMaxValueBytes()) {
-            throw RedisException.tooLarge("string", call.table().getMaxValueBytes());
-        }
+        Bitmaps.prepareWrite(call.table(), string, length);
         if (length > string.length()) {
             string.write((int) length - 1, ByteString.copyFrom(new byte[1]));
         }
@@ -192,11 +192,25 @@ public final class BitCommands {
 
         /** The number of bits that are set. */
         long count(StringValue string) {
+            long[] count = {0};
+            string.visit(firstByte(), endByte(), (offset, bytes) -> {
+                count[0] += count(offset, bytes.asReadOnlyByteBuffer().slice());
+                return true;
+            });
+            return count[0];
+        }
+
+        private long count(int offset, ByteBuffer bytes) {
             long count = 0;
-            for (int first = (int) (from / 8); first < endByte(); first += WINDOW_BYTES) {
-                var window = window(string, first);
-                for (int i = 0; i < window.size(); i++) {
-                    count += Integer.bitCount(window.byteAt(i) & mask(first + i));
+            int end = Math.min(endByte(), offset + bytes.limit());
+            for (int at = Math.max(firstByte(), offset); at < end; ) {
+                // Only the first and the last byte of the span need a mask.
+                if (at > firstByte() && at + Long.BYTES < end) {
+                    count += Long.bitCount(bytes.getLong(at - offset));
+                    at += Long.BYTES;
+                } else {
+                    count += Integer.bitCount(bytes.get(at - offset) & mask(at));
+                    at++;
                 }
             }
             return count;
@@ -204,20 +218,31 @@ public final class BitCommands {
 
         /** The offset of the first bit with this value. */
         OptionalLong find(StringValue string, long bit) {
-            for (int first = (int) (from / 8); first < endByte(); first += WINDOW_BYTES) {
-                var window = window(string, first);
-                for (int i = 0; i < window.size(); i++) {
-                    int matches = (bit == 1 ? window.byteAt(i) : ~window.byteAt(i)) & mask(first + i);
-                    if (matches != 0) {
-                        return OptionalLong.of(8L * (first + i) + Integer.numberOfLeadingZeros(matches << 24));
+            // The bits of the span before this offset have the other value.
+            long[] next = {from};
+            boolean[] isFound = {false};
+            string.visit(firstByte(), endByte(), (offset, bytes) -> {
+                if (bit == 0 && 8L * offset > next[0]) {
+                    return false;
+                }
+                int end = Math.min(endByte(), offset + bytes.size());
+                for (int at = Math.max(firstByte(), offset); at < end; at++) {
+                    int matches = bit == 1 ? bytes.byteAt(at - offset) : ~bytes.byteAt(at - offset);
+                    if (matches != 0 && (matches & mask(at)) != 0) {
+                        next[0] = 8L * at + Integer.numberOfLeadingZeros((matches & mask(at)) << 24);
+                        isFound[0] = true;
+                        return false;
                     }
                 }
-            }
-            return OptionalLong.empty();
+                next[0] = Math.max(next[0], 8L * end);
+                return true;
+            });
+            // A gap between the stored chunks consists of zeros.
+            return (isFound[0] || bit == 0) && next[0] < to ? OptionalLong.of(next[0]) : OptionalLong.empty();
         }
 
-        private ByteString window(StringValue string, int first) {
-            return string.read(first, Math.min(endByte(), first + WINDOW_BYTES));
+        private int firstByte() {
+            return (int) (from / 8);
         }
 
         private int endByte() {
@@ -266,7 +291,12 @@ public final class BitCommands {
             throw new RedisException("ERR BITOP " + operator + " must be called with at least two source keys.");
         }
         return keys -> {
-            byte[] result = combine(operator, call.from(3), keys);
+            for (var source : call.from(3)) {
+                if (StringValue.open(keys, source, 0).isLargeBitmap()) {
+                    return Replies.integer(combineByChunks(operator, call, keys));
+                }
+            }
+            byte[] result = combine(operator, call.from(3), key -> Strings.get(keys, key).orElse(ByteString.EMPTY));
             if (result.length == 0) {
                 keys.delete(call.bytes(2));
             } else {
@@ -279,16 +309,48 @@ public final class BitCommands {
         };
     }
 
+    /** BITOP with a large bitmap. Computes only the chunks that can have a bit set, and returns the length of the result. */
+    private static int combineByChunks(Operator operator, Invocation call, KeySpace keys) throws Rejected {
+        int length = 0;
+        var chunks = new BitSet();
+        for (var key : call.from(3)) {
+            var source = StringValue.open(keys, key, 0);
+            length = Math.max(length, source.length());
+            source.visit(0, source.length(), (offset, bytes) -> {
+                chunks.set(offset / Chunks.BYTES, Chunks.count(offset + bytes.size()));
+                return true;
+            });
+        }
+        chunks.set(operator == Operator.NOT ? 0 : Chunks.count(length) - 1, Chunks.count(length));
+
+        var result = StringValue.replace(keys, call.bytes(2), keys.expiresAt(call.defaultTimeToLiveMillis()));
+        result.becomeLargeBitmap();
+        for (int index = chunks.nextSetBit(0); index >= 0; index = chunks.nextSetBit(index + 1)) {
+            int from = index * Chunks.BYTES;
+            int to = Math.min(length, from + Chunks.BYTES);
+            keys.checkTime();
+            byte[] chunk = combine(operator, call.from(3), key -> StringValue.open(keys, key, 0).read(from, to));
+            StringParts.split(from, UnsafeByteOperations.unsafeWrap(chunk), length)
+                    .forEach(part -> result.write(from, part.get(1)));
+        }
+        result.save(KeyspaceEvent.SET);
+        return length;
+    }
+
+    @FunctionalInterface
+    private interface Operands {
+        ByteString read(ByteString key) throws Rejected;
+    }
+
     /** Shorter sources are padded with zeros. */
-    private static byte[] combine(Operator operator, List<ByteString> sources, KeySpace keys) throws Rejected {
-        byte[] result =
-                Strings.get(keys, sources.get(0)).orElse(ByteString.EMPTY).toByteArray();
+    private static byte[] combine(Operator operator, List<ByteString> sources, Operands operands) throws Rejected {
+        byte[] result = operands.read(sources.get(0)).toByteArray();
         byte[] rest = new byte[result.length];
         Arrays.fill(rest, (byte) (operator == Operator.AND ? -1 : 0));
         byte[] repeated = {};
         long work = 0;
         for (var key : sources.subList(1, sources.size())) {
-            byte[] source = Strings.get(keys, key).orElse(ByteString.EMPTY).toByteArray();
+            byte[] source = operands.read(key).toByteArray();
             rest = Arrays.copyOf(rest, Math.max(rest.length, source.length));
             repeated = operator == Operator.ONE ? Arrays.copyOf(repeated, rest.length) : repeated;
             work += rest.length;

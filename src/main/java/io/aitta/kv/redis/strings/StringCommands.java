@@ -6,9 +6,11 @@ import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.dynatrace.hash4j.hashing.Hashing;
+import com.google.common.math.LongMath;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.Bitmaps;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.kv.redis.Invocation;
@@ -28,7 +30,6 @@ import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -324,7 +325,9 @@ public final class StringCommands {
     // ---- changing -----------------------------------------------------------------------------------------------
 
     static Action append(Invocation call) {
-        return write(call, OptionalLong.empty(), call.newValue(2));
+        var bytes = call.newValue(2);
+        return keys -> Replies.integer(Strings.append(
+                keys, call.bytes(1), bytes, call.table().getMaxValueBytes(), call.defaultTimeToLiveMillis()));
     }
 
     static Action setRange(Invocation call) {
@@ -336,15 +339,15 @@ public final class StringCommands {
         if (value.isEmpty()) {
             return length(call);
         }
-        if (offset > call.table().getMaxValueBytes() - value.size()) {
-            throw RedisException.tooLarge("string", call.table().getMaxValueBytes());
-        }
-        return write(call, OptionalLong.of(offset), value);
-    }
-
-    private static Action write(Invocation call, OptionalLong offset, ByteString bytes) {
-        return keys -> Replies.integer(Strings.write(
-                keys, call.bytes(1), offset, bytes, call.table().getMaxValueBytes(), call.defaultTimeToLiveMillis()));
+        long end = LongMath.saturatedAdd(offset, value.size());
+        Bitmaps.checkLength(call.table(), end);
+        return keys -> {
+            var string = StringValue.open(keys, call.bytes(1), call.defaultTimeToLiveMillis());
+            Bitmaps.prepareWrite(call.table(), string, end);
+            string.write((int) offset, value);
+            string.save(KeyspaceEvent.SETRANGE);
+            return Replies.integer(string.length());
+        };
     }
 
     static Action increment(Invocation call, long amount) {

@@ -73,6 +73,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      */
     private static final long MAX_INTERVAL_NANOS = 200_000_000;
 
+    /** A visit reads the clock only once for this many bytes of rows, because the clock costs a tenth of a small row. */
+    private static final int UNTIMED_BYTES = 1 << 10;
+
     /** Optional work stops when the operation has read this many bytes. */
     public static final int OPTIONAL_READ_BYTES = 16 << 20;
 
@@ -469,8 +472,12 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         beginRead();
         // A visitor accounts for the rows that it keeps, so the visit itself needs memory only for its largest row.
         int[] heldBytes = {0};
+        long[] checkAtBytes = {readBytes};
         boolean isStopped = view.visit(checked(from, to), to, reverse, (key, row) -> {
-            checkTime();
+            if (isReading || readBytes + row.length >= checkAtBytes[0]) {
+                checkTime();
+                checkAtBytes[0] = readBytes + UNTIMED_BYTES;
+            }
             heldBytes[0] = countRead(key, row, heldBytes[0]);
             boolean continues = visitor.test(key, row);
             beginRead();

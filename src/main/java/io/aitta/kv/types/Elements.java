@@ -281,6 +281,25 @@ public final class Elements {
                         (rowKey, row) -> visitor.test(suffix(rowKey, prefix.length), valueIn(row)));
     }
 
+    /**
+     * Like {@link #visit}, for the rows that have a value. The other rows are not decoded, which makes a long search cheaper.
+     *
+     * @param maxRows how many rows to look at; at least 1
+     * @param visitor gets the name of a matching row and the number of rows before it, and returns whether to continue
+     */
+    void search(Window range, long maxRows, ByteString value, BiPredicate<ByteString, Long> visitor) {
+        long[] passed = {0};
+        if (packed != null) {
+            visit(range.from(), range.to(), range.reverse(), (name, other) ->
+                    (!other.equals(value) || visitor.test(name, passed[0])) && ++passed[0] < maxRows);
+            return;
+        }
+        byte[] wanted = RowCodec.encodeField(value);
+        rows.visit(rowKey(range.from()), rowKey(range.to()), range.reverse(), (rowKey, row) ->
+                (!Arrays.equals(row, wanted) || visitor.test(suffix(rowKey, prefix.length), passed[0]))
+                        && ++passed[0] < maxRows);
+    }
+
     /** The first name that {@link #visit} would find. */
     public Optional<ByteString> firstName(ByteString from, @Nullable ByteString to, boolean reverse) {
         var found = new ArrayList<ByteString>(1);

@@ -11,6 +11,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiPredicate;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 
 /**
@@ -186,6 +188,22 @@ public final class ListValue {
         window.visit(rows::visit, (name, item) -> visitor.test(item));
     }
 
+    /**
+     * Visits the indexes of the items that equal {@code wanted}, among the {@code maxItems} items at one end.
+     *
+     * @param visitor returns whether to continue
+     */
+    public void visitIndexesOf(ByteString wanted, End end, long maxItems, LongPredicate visitor) {
+        search(wanted, end, Math.min(maxItems, size()), (name, index) -> visitor.test(index));
+    }
+
+    private void search(ByteString wanted, End end, long maxItems, BiPredicate<ByteString, Long> visitor) {
+        if (maxItems > 0) {
+            rows.search(from(end), maxItems, wanted, (name, passed) ->
+                    visitor.test(name, end == End.LEFT ? passed : size() - 1 - passed));
+        }
+    }
+
     public void set(long index, ByteString item) {
         rows.update(nameAt(index), item);
     }
@@ -268,13 +286,9 @@ public final class ListValue {
 
     private List<Row> find(ByteString wanted, End end, long limit) {
         var found = new ArrayList<Row>();
-        long[] seen = {0};
-        rows.visit(name(head), name(tail), end == End.RIGHT, (name, item) -> {
-            if (item.equals(wanted)) {
-                found.add(new Row(end == End.LEFT ? seen[0] : size() - 1 - seen[0], name));
-                rows.hold((long) MeteredRows.ROW_OVERHEAD * found.size(), MeteredRows.ROW_OVERHEAD);
-            }
-            seen[0]++;
+        search(wanted, end, size(), (name, index) -> {
+            found.add(new Row(index, name));
+            rows.hold((long) MeteredRows.ROW_OVERHEAD * found.size(), MeteredRows.ROW_OVERHEAD);
             return found.size() < limit;
         });
         return found;

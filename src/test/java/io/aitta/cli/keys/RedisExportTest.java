@@ -189,6 +189,32 @@ class RedisExportTest extends SingleNodeFixture {
     }
 
     @Test
+    void aLargeBitmapIsCopiedFollowedAndComparedInParts() {
+        write("SETBIT bits 7 1", "SETBIT bits 600000000 1", "EXPIRE bits 3600", "SETBIT medium 140000000 1");
+        followUntilCopied();
+        write("SETBIT bits 300000000 1", "RENAME bits renamed");
+
+        finish();
+
+        assertThat(valkey.call("BITCOUNT", "renamed")).isEqualTo(3L);
+        assertThat(valkey.call("STRLEN", "renamed")).isEqualTo(75_000_001L);
+        shell.runLine(export("--verify")).prints("0 of 2 keys differ between the table and Redis\n");
+        damage("SETBIT renamed 500000000 1");
+        assertThat(shell.runLine(export("--verify")).err()).contains("'renamed' has ");
+    }
+
+    @Test
+    void aTrimThatLeavesConsecutiveItemsOfAnEditedListIsFollowed() {
+        write("RPUSH list " + numbers(3_000), "RPUSH edited " + numbers(3_000));
+        IntStream.range(10, 60).forEach(i -> write("LREM edited 1 " + 40 * i));
+        followUntilCopied();
+        write("LREM list 1 500", "LTRIM list 1000 -1", "LPOP list 300", "LPUSH edited a", "RENAME edited renamed");
+        finish();
+
+        assertEqual();
+    }
+
+    @Test
     void aLargeKeyOfAnyTypeIsBuiltUnderAnotherNameAndKeepsItsExpiryTimes() {
         String value = "x".repeat(100_000);
         for (int i = 1; i <= 14; i++) {

@@ -137,8 +137,9 @@ class RedisImportTest extends SingleNodeFixture {
 
         var result = shell.runLine(importOf("redis://127.0.0.1:" + port) + " --progress --timeout 60s" + path);
 
-        result.prints(2, "imported 2500 keys, failed 4\n");
-        assertThat(result.err()).contains("key ''", "key 'huge'", "key 'wide'", "key 'wider'", "2,504 rows");
+        result.prints(2, "imported 2501 keys, failed 3\n");
+        assertThat(result.err()).contains("key ''", "key 'wide'", "key 'wider'", "2,504 rows");
+        shell.runLine("redis strlen huge").prints("17000001\n");
     }
 
     @Test

@@ -150,15 +150,12 @@ public final class ListCommands {
         @Override
         public RedisReply run(KeySpace keys) throws Rejected {
             var list = open(call, keys, 1);
-            var window = list.from(rank > 0 ? LEFT : RIGHT).limited(0, maxLength == 0 ? list.size() : maxLength);
             var found = Replies.array();
             long[] matches = {0};
-            long[] visited = {0};
-            list.visit(window, item -> {
-                long seen = visited[0]++;
-                if (item.equals(call.bytes(2)) && ++matches[0] >= Math.abs(rank)) {
+            list.visitIndexesOf(call.bytes(2), rank > 0 ? LEFT : RIGHT, maxLength == 0 ? list.size() : maxLength, index -> {
+                if (++matches[0] >= Math.abs(rank)) {
                     call.hold(ByteString.EMPTY);
-                    found.addElements(Replies.integer(rank > 0 ? seen : list.size() - 1 - seen));
+                    found.addElements(Replies.integer(index));
                 }
                 return count == 0 || found.getElementsCount() < Math.abs(count);
             });

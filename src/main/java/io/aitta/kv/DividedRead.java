@@ -264,7 +264,9 @@ public final class DividedRead {
         var keys = Operations.keysOf(operation).stream().distinct().toList();
         var needBytes = Transactions.keysWithReadValues(request);
         return new DividedRead(
-                valuesOf(keys, key -> !needBytes.contains(key), operation.getTable(), slots), operation.getTable(), (found, nowMillis) -> {
+                valuesOf(keys, key -> !needBytes.contains(key), operation.getTable(), slots),
+                operation.getTable(),
+                (found, nowMillis) -> {
                     var values = new HashMap<ByteString, StoredValue>();
                     keys.forEach(key -> valueOf(found.remove()).ifPresent(value -> values.put(key, value)));
                     // The partitions have decided what has expired, so the node's time must not expire a further value.
@@ -285,10 +287,14 @@ public final class DividedRead {
                 });
     }
 
-    private static List<Part> valuesOf(List<ByteString> keys, Predicate<ByteString> omitsBytes, TableSettings table, SlotMap slots) {
+    private static List<Part> valuesOf(
+            List<ByteString> keys, Predicate<ByteString> omitsBytes, TableSettings table, SlotMap slots) {
         var parts = new ArrayList<Part>(keys.size());
         for (var key : keys) {
-            var get = GetOperation.newBuilder().setKey(key).setOmitsBytes(omitsBytes.test(key)).setMaxWholeBytes(table.getMaxRequestBytes());
+            var get = GetOperation.newBuilder()
+                    .setKey(key)
+                    .setOmitsBytes(omitsBytes.test(key))
+                    .setMaxWholeBytes(table.getMaxRequestBytes());
             parts.add(new Part(slots.partitionOf(key.toByteArray()), get.build()));
         }
         return parts;

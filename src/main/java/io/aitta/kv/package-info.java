@@ -29,6 +29,7 @@
  * replication, snapshots and splits know no types. Queues leave tombstones, which iterators would step over: the header
  * says where the live rows are ({@code Extents}), and a key that is created again gets a new prefix for its rows.
  * A large sorted set also counts the members of its ranges, so that ranks take logarithmic time ({@code RankTree}).
+ * A list that was edited in the middle keeps the runs of its positions for the same purpose ({@code ListRuns}).
  *
  * <p>A small hash, set, sorted set or list has its rows inside its header ({@code PackedRows}), until it outgrows 1
  * KiB. {@code Elements} hides that from the types. Replicas still apply without reading, so each logged change of a

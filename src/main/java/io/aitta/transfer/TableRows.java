@@ -138,7 +138,8 @@ public record TableRows(
     public static void readParts(
             Function<List<ByteString>, RedisReply> commands, ByteString key, int length, Consumer<Element> out) {
         StringParts.read(length, (offset, count) -> commands.apply(
-                                Element.of("GETRANGE", key, offset, offset + count - 1).items())
+                                Element.of("GETRANGE", key, offset, offset + count - 1)
+                                        .items())
                         .getText())
                 .forEach(out);
     }

@@ -8,7 +8,6 @@ import io.aitta.common.SizeLimits;
 import io.aitta.kv.rows.EffectsCodec;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.RowReader;
-import io.aitta.kv.space.MeteredRows;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredValue;

@@ -251,7 +251,7 @@ public record BatchService(
                             .map(key -> GetOperation.newBuilder()
                                     .setKey(UnsafeByteOperations.unsafeWrap(key))
                                     .setMaxReplyBytes(maxBytes)
-.setMaxWholeBytes(maxBytes)
+                                    .setMaxWholeBytes(maxBytes)
                                     .build())
                             .toList();
                     var reply = partitions

@@ -121,7 +121,9 @@ public final class KeyBrowser {
     private static BrowsedKey shown(ScanEntry entry) {
         boolean isString = entry.getType() == ValueType.VALUE_TYPE_STRING;
         // A scan has only the length of a large bitmap.
-        long size = isString && entry.getFields() > 0 ? entry.getFields() : entry.getValue().size();
+        long size = isString && entry.getFields() > 0
+                ? entry.getFields()
+                : entry.getValue().size();
         var key = BrowsedKey.newBuilder()
                 .setKey(KeyText.write(entry.getKey(), KEY_BYTES))
                 .setValue(KeyText.write(entry.getValue(), VALUE_BYTES))

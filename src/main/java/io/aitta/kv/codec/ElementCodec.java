@@ -140,7 +140,8 @@ public final class ElementCodec {
                     switch (type) {
                         case VALUE_TYPE_LIST ->
                             Optional.of(ByteString.EMPTY)
-                                    .filter(none -> row.hasValue() && LIST_WRITES.contains(event) && ListValue.isItem(name));
+                                    .filter(none ->
+                                            row.hasValue() && LIST_WRITES.contains(event) && ListValue.isItem(name));
                         // A removal also rewrites the row of a remaining member, to give it the freed number. Watchers
                         // must not see that write.
                         case VALUE_TYPE_SET ->
@@ -216,7 +217,9 @@ public final class ElementCodec {
         if (isIndex) {
             new SortedSetValue(rows).visitIndex(cursor, visitor);
         } else if (hash == null) {
-            var end = type == VALUE_TYPE_LIST ? new ListValue(rows).from(ListValue.End.LEFT).to() : null;
+            var end = type == VALUE_TYPE_LIST
+                    ? new ListValue(rows).from(ListValue.End.LEFT).to()
+                    : null;
             rows.visit(cursor.isEmpty() ? firstName(rows, type) : cursor, end, false, visitor);
         } else {
             hash.visit(cursor, visitor);

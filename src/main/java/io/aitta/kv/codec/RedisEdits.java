@@ -106,7 +106,8 @@ public final class RedisEdits {
         switch (type) {
             case VALUE_TYPE_STRING -> {
                 String name = StringParts.isWhole(type, elements) ? "SET" : "SETRANGE";
-                elements.forEach(element -> edit.commands.add(Element.of(name, key).and(element.items())));
+                elements.forEach(
+                        element -> edit.commands.add(Element.of(name, key).and(element.items())));
             }
             case VALUE_TYPE_LIST -> edit.addEach("RPUSH", elements);
             case VALUE_TYPE_SET -> edit.addEach("SADD", elements);
@@ -280,7 +281,9 @@ public final class RedisEdits {
     // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------
 
     private static Event onlyItems(Event change) {
-        var items = change.getFieldsList().stream().filter(row -> ListValue.isItem(row.getName())).toList();
+        var items = change.getFieldsList().stream()
+                .filter(row -> ListValue.isItem(row.getName()))
+                .toList();
         return change.toBuilder().clearFields().addAllFields(items).build();
     }
 

@@ -16,9 +16,8 @@ public final class Bitmaps {
         if (length > limit) {
             throw RedisException.tooLarge("string", limit);
         } else if (length > table.getMaxValueBytes() && !areLarge(table)) {
-            throw RedisException.limit(
-                    RedisException.tooLarge("string", table.getMaxValueBytes()).withoutCode() + "; "
-                            + Feature.LARGE_BITMAPS.notEnabled("a larger bitmap"));
+            throw RedisException.limit(RedisException.tooLarge("string", table.getMaxValueBytes())
+                            .withoutCode() + "; " + Feature.LARGE_BITMAPS.notEnabled("a larger bitmap"));
         }
     }
 

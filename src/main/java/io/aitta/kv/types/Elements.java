@@ -290,13 +290,19 @@ public final class Elements {
     void search(Window range, long maxRows, ByteString value, BiPredicate<ByteString, Long> visitor) {
         long[] passed = {0};
         if (packed != null) {
-            visit(range.from(), range.to(), range.reverse(), (name, other) ->
-                    (!other.equals(value) || visitor.test(name, passed[0])) && ++passed[0] < maxRows);
+            visit(
+                    range.from(),
+                    range.to(),
+                    range.reverse(),
+                    (name, other) -> (!other.equals(value) || visitor.test(name, passed[0])) && ++passed[0] < maxRows);
             return;
         }
         byte[] wanted = RowCodec.encodeField(value);
-        rows.visit(rowKey(range.from()), rowKey(range.to()), range.reverse(), (rowKey, row) ->
-                (!Arrays.equals(row, wanted) || visitor.test(suffix(rowKey, prefix.length), passed[0]))
+        rows.visit(
+                rowKey(range.from()),
+                rowKey(range.to()),
+                range.reverse(),
+                (rowKey, row) -> (!Arrays.equals(row, wanted) || visitor.test(suffix(rowKey, prefix.length), passed[0]))
                         && ++passed[0] < maxRows);
     }
 

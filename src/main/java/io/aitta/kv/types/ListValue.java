@@ -199,8 +199,11 @@ public final class ListValue {
 
     private void search(ByteString wanted, End end, long maxItems, BiPredicate<ByteString, Long> visitor) {
         if (maxItems > 0) {
-            rows.search(from(end), maxItems, wanted, (name, passed) ->
-                    visitor.test(name, end == End.LEFT ? passed : size() - 1 - passed));
+            rows.search(
+                    from(end),
+                    maxItems,
+                    wanted,
+                    (name, passed) -> visitor.test(name, end == End.LEFT ? passed : size() - 1 - passed));
         }
     }
 

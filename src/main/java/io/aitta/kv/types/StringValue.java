@@ -172,7 +172,8 @@ public final class StringValue {
             old.copyTo(chunk, 0);
             bytes.substring(done, done + count).copyTo(chunk, at);
             var replaced = written.put(index, UnsafeByteOperations.unsafeWrap(chunk));
-            int addedBytes = replaced == null ? MeteredRows.ROW_OVERHEAD + chunk.length : chunk.length - replaced.size();
+            int addedBytes =
+                    replaced == null ? MeteredRows.ROW_OVERHEAD + chunk.length : chunk.length - replaced.size();
             writtenBytes += addedBytes;
             keys.rows().requireWritable(writtenBytes);
             keys.hold(addedBytes);

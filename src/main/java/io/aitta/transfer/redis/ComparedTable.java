@@ -97,7 +97,8 @@ record ComparedTable(AittaTable table) {
     }
 
     private void readValue(ByteString key, ValueType type, KeySummary.Builder value) {
-        Function<List<ByteString>, RedisReply> commands = command -> table.execute(command).await();
+        Function<List<ByteString>, RedisReply> commands =
+                command -> table.execute(command).await();
         if (type != ValueType.VALUE_TYPE_STRING) {
             TableRows.readElements(commands, key, type, element -> value.add(type, element));
             return;

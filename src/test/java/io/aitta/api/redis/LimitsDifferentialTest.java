@@ -97,7 +97,7 @@ class LimitsDifferentialTest {
                 new Case("value", nothing, n -> "set k " + text(n), value),
                 new Case("list item", nothing, n -> "rpush k a " + text(n), value),
                 new Case("appended value", n -> List.of("set k " + text(n - 1)), n -> "append k x", value),
-                new Case("offset", nothing, n -> "setrange k " + (n - 1) + " x", value),
+                new Case("offset", nothing, n -> "setrange k " + (n - 1) + " x", VALUE, VALUE + 1, (512 << 20) + 1),
                 new Case("bit", nothing, n -> "setbit k " + (8 * n - 1) + " 1", value),
                 new Case("key", nothing, n -> "get " + text(n), 1, 0, 70_000),
                 new Case("stream entry", nothing, n -> "xadd k 1-1 a " + text(n) + " b " + text(n), 500_000, VALUE),

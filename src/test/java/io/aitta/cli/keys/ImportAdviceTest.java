@@ -37,6 +37,20 @@ class ImportAdviceTest extends LiveImportFixture {
     }
 
     @Test
+    void aBitmapAboveTheSizeOfAValueIsLoadedAndFollowedWithoutAdvice() throws IOException {
+        var server = start(Current.VALKEY, "");
+        server.client().call("SETBIT", "bits", "600000000", "1");
+        follow(server).close();
+        server.client().call("SETBIT", "bits", "700000000", "1");
+        server.client().call("RENAME", "bits", "renamed");
+
+        succeed(importing(server, "--finish"));
+
+        assertThat(table.call("BITCOUNT", "renamed")).isEqualTo(2L);
+        assertThat(table.call("STRLEN", "renamed")).isEqualTo(87_500_001L);
+    }
+
+    @Test
     void aKeyThatDoesNotFitIsSkippedOnRequestAndDetachListsIt() throws IOException {
         var server = start(Current.VALKEY, "");
         follow(server).close();

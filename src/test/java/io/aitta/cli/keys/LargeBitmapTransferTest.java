@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
-import io.aitta.api.redis.RealRedis;
 import io.aitta.SingleNodeFixture;
+import io.aitta.api.redis.RealRedis;
 import io.aitta.cli.Shell;
 import io.aitta.client.Change;
 import io.aitta.client.ReadOutcome;
@@ -129,7 +129,7 @@ class LargeBitmapTransferTest extends SingleNodeFixture {
         assertThatThrownBy(() -> table.get(key).await()).hasMessageContaining("GETRANGE");
         assertThat(table.multiGet(List.of(key)).await().get(0)).isInstanceOf(ReadOutcome.Failed.class);
         assertThatThrownBy(() -> source.run("GET bits")).hasMessageContaining("GETRANGE");
-        // The first call of a read across partitions has no watermark yet, and takes another path than the later ones.
+        // Later reads across partitions can use the watermarks that the first one has found.
         for (int i = 0; i < 3; i++) {
             assertThatThrownBy(() -> source.run("MGET a b c d bits")).hasMessageContaining("GETRANGE");
             assertThat(source.run("EXISTS a b c d bits")).isEqualTo(1L);

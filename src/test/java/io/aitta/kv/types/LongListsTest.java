@@ -127,8 +127,7 @@ class LongListsTest {
         push(1, 0);
 
         state.readBytes = 0;
-        assertThat(IntStream.range(0, model.size()))
-                .allMatch(i -> model.get(i).equals(redis.call("lindex k " + i)));
+        assertThat(IntStream.range(0, model.size())).allMatch(i -> model.get(i).equals(redis.call("lindex k " + i)));
         assertThat(state.readBytes).isLessThan(41_000_000);
     }
 
@@ -145,7 +144,8 @@ class LongListsTest {
         }
         assertThat(redis.call("rename k other")).isEqualTo("OK");
         assertThat(redis.list("lrange other 0 -1")).isEqualTo(model);
-        assertThat(((List<?>) redis.call("dumppart", "other", "list", "")).size() - 1).isEqualTo(model.size());
+        assertThat(((List<?>) redis.call("dumppart", "other", "list", "")).size() - 1)
+                .isEqualTo(model.size());
 
         for (String item : model) {
             assertThat(redis.call("lpop other")).isEqualTo(item);

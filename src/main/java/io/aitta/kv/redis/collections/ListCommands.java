@@ -152,13 +152,14 @@ public final class ListCommands {
             var list = open(call, keys, 1);
             var found = Replies.array();
             long[] matches = {0};
-            list.visitIndexesOf(call.bytes(2), rank > 0 ? LEFT : RIGHT, maxLength == 0 ? list.size() : maxLength, index -> {
-                if (++matches[0] >= Math.abs(rank)) {
-                    call.hold(ByteString.EMPTY);
-                    found.addElements(Replies.integer(index));
-                }
-                return count == 0 || found.getElementsCount() < Math.abs(count);
-            });
+            list.visitIndexesOf(
+                    call.bytes(2), rank > 0 ? LEFT : RIGHT, maxLength == 0 ? list.size() : maxLength, index -> {
+                        if (++matches[0] >= Math.abs(rank)) {
+                            call.hold(ByteString.EMPTY);
+                            found.addElements(Replies.integer(index));
+                        }
+                        return count == 0 || found.getElementsCount() < Math.abs(count);
+                    });
             return count >= 0 ? found.build() : Replies.firstOrNil(found.build());
         }
     }

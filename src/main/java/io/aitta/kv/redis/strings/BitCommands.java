@@ -296,7 +296,8 @@ public final class BitCommands {
                     return Replies.integer(combineByChunks(operator, call, keys));
                 }
             }
-            byte[] result = combine(operator, call.from(3), key -> Strings.get(keys, key).orElse(ByteString.EMPTY));
+            byte[] result = combine(
+                    operator, call.from(3), key -> Strings.get(keys, key).orElse(ByteString.EMPTY));
             if (result.length == 0) {
                 keys.delete(call.bytes(2));
             } else {
@@ -329,7 +330,8 @@ public final class BitCommands {
             int from = index * Chunks.BYTES;
             int to = Math.min(length, from + Chunks.BYTES);
             keys.checkTime();
-            byte[] chunk = combine(operator, call.from(3), key -> StringValue.open(keys, key, 0).read(from, to));
+            byte[] chunk = combine(operator, call.from(3), key -> StringValue.open(keys, key, 0)
+                    .read(from, to));
             StringParts.split(from, UnsafeByteOperations.unsafeWrap(chunk), length)
                     .forEach(part -> result.write(from, part.get(1)));
         }

@@ -227,7 +227,7 @@ class CoordinatorTest {
 
     @Test
     @Tag("slow")
-    void onlyAWriteHasALimitOnTheBytesThatItReads() {
+    void aReadAndAWriteMayPassOverMoreRowsThanATurnKeeps() {
         // The rows share one array, so they take no memory until the coordinator copies them.
         byte[] row = StoredValue.newBuilder()
                 .setValue(ByteString.copyFrom(new byte[16 << 10]))
@@ -240,9 +240,10 @@ class CoordinatorTest {
 
         assertThat(table.run("dbsize").getRedis().getInteger()).isEqualTo(10_000);
         assertThat(table.run(write(Commands.multi(List.of(command("dbsize"), command("incr", a)))))
-                        .getRejected()
-                        .getReason())
-                .isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+                        .getRedis()
+                        .getElementsList())
+                .map(reply -> reply.getInteger())
+                .containsExactly(10_000L, 1L);
         assertThat(table.memory.usedBytes()).isZero();
     }
 

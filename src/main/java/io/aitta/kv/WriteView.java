@@ -323,11 +323,7 @@ final class WriteView extends KeySpace {
         if (!mayHoldCollections && set.getExpiresAtMillis() == 0 && !announcesExpired) {
             return Optional.empty();
         }
-        var old = row(set.getKey());
-        // The old value does not count toward the read limit. Otherwise a large MSET would start to fail once its table
-        // is split or holds a collection, because a plain set reads the old value only then.
-        old.ifPresent(value -> rows().exemptFromReadLimit(value.getValue().size()));
-        return old;
+        return row(set.getKey());
     }
 
     /**

@@ -215,7 +215,7 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
      */
     private void decode(Event header, Cursor rows, Consumer<Row> out) throws IOException {
         var key = header.getKey();
-        if (header.getType() == ValueType.VALUE_TYPE_STRING) {
+        if (header.getType() == ValueType.VALUE_TYPE_STRING && !Chunks.isLargeBitmap(header.getValue())) {
             var string = new Chunks.Assembler(0, Chunks.lengthIn(header.getValue()));
             for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
                 string.add(row.getName(), row.getValue());
@@ -233,8 +233,11 @@ public final class PartitionRows implements Pump.Source<PartitionRows.Key>, Auto
         } else if (header.getType() == ValueType.VALUE_TYPE_LIST) {
             var index = new ListIndex();
             for (var row = rows.nextRow(key); row != null; row = rows.nextRow(key)) {
-                ListIndexes.addRow(index, row.getName());
-                parts.add(Element.of(row.getValue()));
+                var item = codec.decode(row.getName(), row.getValue());
+                if (item.isPresent()) {
+                    ListIndexes.addRow(index, row.getName());
+                    parts.add(item.get());
+                }
             }
             onList.accept(key, index);
         } else {

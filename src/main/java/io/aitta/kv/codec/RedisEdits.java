@@ -15,6 +15,7 @@ import io.aitta.kv.types.Element;
 import io.aitta.kv.types.Elements;
 import io.aitta.kv.types.HashValue;
 import io.aitta.kv.types.ListValue;
+import io.aitta.kv.types.StringParts;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.FieldRange;
@@ -103,7 +104,11 @@ public final class RedisEdits {
     public static List<Element> load(ByteString key, ValueType type, List<Element> elements) {
         var edit = new RedisEdits(key);
         switch (type) {
-            case VALUE_TYPE_STRING -> edit.addEach("SET", elements);
+            case VALUE_TYPE_STRING -> {
+                String name = StringParts.isWhole(type, elements) ? "SET" : "SETRANGE";
+                elements.forEach(
+                        element -> edit.commands.add(Element.of(name, key).and(element.items())));
+            }
             case VALUE_TYPE_LIST -> edit.addEach("RPUSH", elements);
             case VALUE_TYPE_SET -> edit.addEach("SADD", elements);
             case VALUE_TYPE_SORTED_SET ->
@@ -187,7 +192,7 @@ public final class RedisEdits {
                 return changeDocument(withoutGeneration(change));
             }
             case VALUE_TYPE_LIST -> {
-                return changeList(withoutGeneration(change), lists);
+                return changeList(onlyItems(withoutGeneration(change)), lists);
             }
             case VALUE_TYPE_STREAM -> {
                 return StreamEdits.translate(
@@ -274,6 +279,13 @@ public final class RedisEdits {
     }
 
     // ---- lists: see ListValue for their rows and metadata -------------------------------------------------------
+
+    private static Event onlyItems(Event change) {
+        var items = change.getFieldsList().stream()
+                .filter(row -> ListValue.isItem(row.getName()))
+                .toList();
+        return change.toBuilder().clearFields().addAllFields(items).build();
+    }
 
     /** Translates a change of a list, or returns false if that needs an index which is not known. */
     private boolean changeList(Event change, ListIndexes lists) {

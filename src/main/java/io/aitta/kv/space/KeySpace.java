@@ -143,6 +143,11 @@ public abstract class KeySpace {
         return lookups;
     }
 
+    /** False in a view of values. */
+    public boolean hasRows() {
+        return rows != null;
+    }
+
     /** The partition's rows. Must not be called on a view of values. */
     public MeteredRows rows() {
         return requireNonNull(rows, "a view of values has no rows");
@@ -204,14 +209,8 @@ public abstract class KeySpace {
         cachedKey = null;
     }
 
-    /**
-     * Parses a key's row. The row includes the packed rows of a small collection, although most commands need few of
-     * them or none. Packed rows are therefore exempt from the read limit, which would otherwise abort a script that
-     * checks or deletes many small collections.
-     */
     private StoredValue parseValue(byte[] row) {
         var value = rows().parse(StoredValue.parser(), row);
-        rows().exemptFromReadLimit(value.getPackedRows().size());
         onValueRead(value);
         return value;
     }

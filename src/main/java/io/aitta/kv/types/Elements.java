@@ -232,7 +232,7 @@ public final class Elements {
         return size;
     }
 
-    /** The bytes that each row has in front of its name. They count toward the limits for reading and writing. */
+    /** The bytes that each row has in front of its name. They count toward the size limit of changes. */
     public int prefixBytes() {
         return prefix.length;
     }
@@ -323,6 +323,31 @@ public final class Elements {
                         (rowKey, row) -> visitor.test(suffix(rowKey, prefix.length), valueIn(row)));
     }
 
+    /**
+     * Like {@link #visit}, for the rows that have a value. The other rows are not decoded, which makes a long search cheaper.
+     *
+     * @param maxRows how many rows to look at; at least 1
+     * @param visitor gets the name of a matching row and the number of rows before it, and returns whether to continue
+     */
+    void search(Window range, long maxRows, ByteString value, BiPredicate<ByteString, Long> visitor) {
+        long[] passed = {0};
+        if (packed != null) {
+            visit(
+                    range.from(),
+                    range.to(),
+                    range.reverse(),
+                    (name, other) -> (!other.equals(value) || visitor.test(name, passed[0])) && ++passed[0] < maxRows);
+            return;
+        }
+        byte[] wanted = RowCodec.encodeField(value);
+        rows.visit(
+                rowKey(range.from()),
+                rowKey(range.to()),
+                range.reverse(),
+                (rowKey, row) -> (!Arrays.equals(row, wanted) || visitor.test(suffix(rowKey, prefix.length), passed[0]))
+                        && ++passed[0] < maxRows);
+    }
+
     /** The first name that {@link #visit} would find. */
     public Optional<ByteString> firstName(ByteString from, @Nullable ByteString to, boolean reverse) {
         var found = new ArrayList<ByteString>(1);
@@ -351,6 +376,11 @@ public final class Elements {
     /** Makes {@link #save} log a change even if nothing was written. */
     public void touch() {
         isChanged = true;
+    }
+
+    /** Whether {@link #save} would log a change. */
+    boolean isChanged() {
+        return isChanged;
     }
 
     /** Writes a row, and returns whether it is new. */
@@ -443,10 +473,10 @@ public final class Elements {
         keys.hold(bytes);
     }
 
-    /** Whether optional work may read another row of any size, without reaching the operation's read limit. */
+    /** Whether the operation may read more rows to restore the shape of an index. */
     boolean mayReadMore() {
-        // After a clear, all rows are among the buffered writes, so reading them does not count against the limit.
-        return isCleared || keys.rows().hasReadLessThanHalf();
+        // After a clear, all rows are among the buffered writes, so reading them costs little.
+        return isCleared || keys.rows().mayReadForIndex();
     }
 
     /**

@@ -8,6 +8,7 @@ import static io.aitta.kv.types.ListValue.End.RIGHT;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.redis.Aggregate;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand.Action;
@@ -69,7 +70,9 @@ public final class ListCommands {
     }
 
     static ListValue open(Invocation call, KeySpace keys, int position) throws Rejected {
-        return new ListValue(call.open(keys, position, VALUE_TYPE_LIST));
+        return new ListValue(
+                call.open(keys, position, VALUE_TYPE_LIST),
+                Feature.LIST_RUNS.isEnabledAt(call.table().getClusterVersion()));
     }
 
     private static End end(Invocation call, int position) {
@@ -147,18 +150,16 @@ public final class ListCommands {
         @Override
         public RedisReply run(KeySpace keys) throws Rejected {
             var list = open(call, keys, 1);
-            var window = list.from(rank > 0 ? LEFT : RIGHT).limited(0, maxLength == 0 ? list.size() : maxLength);
             var found = Replies.array();
             long[] matches = {0};
-            long[] visited = {0};
-            list.visit(window, item -> {
-                long seen = visited[0]++;
-                if (item.equals(call.bytes(2)) && ++matches[0] >= Math.abs(rank)) {
-                    call.hold(ByteString.EMPTY);
-                    found.addElements(Replies.integer(rank > 0 ? seen : list.size() - 1 - seen));
-                }
-                return count == 0 || found.getElementsCount() < Math.abs(count);
-            });
+            list.visitIndexesOf(
+                    call.bytes(2), rank > 0 ? LEFT : RIGHT, maxLength == 0 ? list.size() : maxLength, index -> {
+                        if (++matches[0] >= Math.abs(rank)) {
+                            call.hold(ByteString.EMPTY);
+                            found.addElements(Replies.integer(index));
+                        }
+                        return count == 0 || found.getElementsCount() < Math.abs(count);
+                    });
             return count >= 0 ? found.build() : Replies.firstOrNil(found.build());
         }
     }

@@ -37,6 +37,7 @@ extraVolumeMounts: []
 javaOptions: "-XX:MaxRAMPercentage=50 -Dsun.net.inetaddr.ttl=5"
 
 # Set no CPU limit, because a node that is throttled for a second looks dead.
+# With 2Gi, a value may have 32 MiB. With 4Gi or more, it may have 64 MiB.
 resources:
   requests: {cpu: "1", memory: 2Gi}
   limits: {memory: 2Gi}

@@ -223,7 +223,7 @@ for _, name in ipairs({'_VERSION', 'assert', 'error', 'gcinfo', 'getmetatable', 
                        'rawget', 'select', 'tonumber', 'tostring', 'type'}) do
   globals[name] = _G[name]
 end
-for _, name in ipairs({'bit', 'cjson', 'cmsgpack', 'coroutine', 'math', 'redis', 'string', 'struct', 'table'}) do
+for _, name in ipairs({'bit', 'cjson', 'cmsgpack', 'coroutine', 'math', 'os', 'redis', 'string', 'struct', 'table'}) do
   globals[name] = view_of(_G[name])
 end
 globals.server = globals.redis -- Valkey's name

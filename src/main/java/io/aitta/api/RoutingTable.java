@@ -492,12 +492,9 @@ public final class RoutingTable {
             return table.getOptions().getKeyspaceEvents();
         }
 
-        /**
-         * The size limit for a value: the smaller of the table's limit, if it has one, and the node's.
-         *
-         * @param nodesLimit the node's limit in bytes
-         */
-        public int maxValueBytes(int nodesLimit) {
+        /** The size limit for a value: the smaller of the table's limit, if it has one, and the node's. */
+        public int maxValueBytes(LimitSettings limits) {
+            int nodesLimit = limits.at(clusterVersion).valueBytes();
             // A merge also restores the values that were written before the limit was lowered.
             int own = table.hasMerge() ? 0 : table.getOptions().getMaxValueBytes();
             return own == 0 || Integer.compareUnsigned(own, nodesLimit) > 0 ? nodesLimit : own;
@@ -508,9 +505,9 @@ public final class RoutingTable {
             return TableSettings.newBuilder()
                     .setDefaultTimeToLiveMillis(defaultTimeToLiveMillis())
                     .setMaxKeyBytes(limits.maxKeyBytes())
-                    .setMaxValueBytes(maxValueBytes(limits.valueBytes()))
-                    .setMaxNameBytes(limits.valueBytes())
-                    .setMaxRequestBytes(limits.requestBytes())
+                    .setMaxValueBytes(maxValueBytes(limits))
+                    .setMaxNameBytes(limits.at(clusterVersion).nameBytes())
+                    .setMaxRequestBytes(limits.at(clusterVersion).requestBytes())
                     .setSharded(isSharded())
                     .setMaxBitmapBytes(table.hasMerge() ? 0 : table.getOptions().getMaxValueBytes())
                     .setClusterVersion(clusterVersion)

@@ -35,7 +35,16 @@ public enum Feature {
     LIST_RUNS(5),
 
     /** A bitmap may exceed the size limit of values. Its header says so, and RESTOREPART writes a string in parts. */
-    LARGE_BITMAPS(5);
+    LARGE_BITMAPS(5),
+
+    /** A value may take more than a quarter of a request, and a request may exceed 256 MiB. */
+    LARGE_VALUES(5),
+
+    /**
+     * Redis commands behave as in Redis 7.4 in some rare cases: the empty key is missing instead of invalid, scripts may
+     * call SELECT and XREAD with BLOCK, COPY may name its own database, a blocked pop ignores a key of another type, and arguments are checked in Redis's order.
+     */
+    REDIS_EDGE_CASES(5);
 
     private final int version;
 

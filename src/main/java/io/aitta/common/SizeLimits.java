@@ -10,11 +10,17 @@ import java.util.function.ToLongFunction;
 public final class SizeLimits {
     private SizeLimits() {}
 
-    /** The default of {@code aitta.limits.request-bytes}, and the limit for the cluster's own operations. */
+    /** The limit for the cluster's own operations, and {@code aitta.limits.request-bytes} with values of 16 MiB. */
     public static final int DEFAULT_REQUEST = 64 << 20;
 
-    /** The highest value of {@code aitta.limits.request-bytes}. */
-    public static final int MAX_REQUEST = 256 << 20;
+    /** The highest value of {@code aitta.limits.value-bytes}. */
+    public static final int MAX_VALUE = 256 << 20;
+
+    /** The highest value of {@code aitta.limits.request-bytes}: the largest value, and an eighth for its keys. */
+    public static final int MAX_REQUEST = MAX_VALUE + MAX_VALUE / 8;
+
+    /** The highest value of {@code aitta.limits.request-bytes} without {@link Feature#LARGE_VALUES}. */
+    public static final int MAX_REQUEST_OF_VERSION_4 = 256 << 20;
 
     /**
      * The upper bound for any log entry, binlog row or message. It has space for the changes and the outcome of one

@@ -1,14 +1,17 @@
 package io.aitta.config;
 
+import io.aitta.common.Feature;
 import io.aitta.common.HeapShare;
 import io.aitta.common.SizeLimits;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The limits for a single request, and for all requests of a node together; the section {@code aitta.limits}.
  * reference.conf describes each limit, and the error when it is exceeded.
  *
  * @param keyBytes the configured maximum size of a key; 0 for {@code auto}. {@link #maxKeyBytes} is the limit in effect
- * @param valueBytes the maximum size of a value, element or published message
+ * @param valueBytes the maximum size of a value or element; see also {@link #nameBytes}
  * @param requestBytes the maximum size of a request, change or reply
  * @param memoryBytes the memory budget for all clients; 0 for a quarter of the heap
  */
@@ -23,10 +26,13 @@ public record LimitSettings(
         int pipelineStreams,
         int pipelineCalls) {
     /**
-     * The request size limit must be at least this multiple of the value size limit. A sorted set stores each member
-     * twice, and a hash field may have both a name and a value of maximum size.
+     * The request size limit is at least this multiple of the limits for keys and {@linkplain #nameBytes names}. A new
+     * score for a member of a sorted set writes the member three times.
      */
-    private static final int VALUES_PER_REQUEST = 4;
+    private static final int NAMES_PER_REQUEST = 4;
+
+    /** The automatic limit for values, if the heap allows it. */
+    private static final int AUTO_VALUE_BYTES = 64 << 20;
 
     /**
      * The heap must be at least this multiple of the request size limit. A primary holds up to eight copies of a write,
@@ -44,8 +50,8 @@ public record LimitSettings(
 
     /**
      * Web servers accept URLs of about this size. Each 8 KiB chunk of a large string repeats the key, in which a zero
-     * byte takes two bytes. So the rows of the largest value take up to three times its size, which is within
-     * {@link #VALUES_PER_REQUEST}. With keys of 16 KiB they would take five times its size.
+     * byte takes two bytes. So the rows of a value take up to three times its size, and a value of {@link #nameBytes}
+     * fits into a request with any key. With keys of 16 KiB the rows would take five times its size.
      */
     private static final int AUTO_KEY_BYTES = 8 << 10;
 
@@ -54,23 +60,54 @@ public record LimitSettings(
     public int maxKeyBytes() {
         return keyBytes > 0
                 ? keyBytes
-                : Math.max(MIN_AUTO_KEY_BYTES, Math.min(AUTO_KEY_BYTES, requestBytes / VALUES_PER_REQUEST));
+                : Math.max(MIN_AUTO_KEY_BYTES, Math.min(AUTO_KEY_BYTES, requestBytes / NAMES_PER_REQUEST));
     }
 
-    /** Whether the request size limit is below its default, because of a small heap or a setting. */
+    /**
+     * The maximum size of a field's name, of a member of a set or sorted set, and of a published message. Unlike a value,
+     * each of these is written or queued several times.
+     */
+    public int nameBytes() {
+        return Math.min(valueBytes, requestBytes / NAMES_PER_REQUEST);
+    }
+
+    /** The limits in effect at a cluster version. Until {@link Feature#LARGE_VALUES}, they stay in the range of 0.4.0. */
+    public LimitSettings at(int clusterVersion) {
+        if (Feature.LARGE_VALUES.isEnabledAt(clusterVersion)) {
+            return this;
+        }
+        int request = Math.min(requestBytes, SizeLimits.MAX_REQUEST_OF_VERSION_4);
+        // Release 0.4.0 allows a quarter of the request, and its own automatic limit is a quarter of the default
+        // request.
+        int value = valueBytes <= request / NAMES_PER_REQUEST
+                ? valueBytes
+                : Math.min(valueBytes, SizeLimits.DEFAULT_REQUEST / NAMES_PER_REQUEST);
+        return new LimitSettings(
+                keyBytes,
+                value,
+                keysPerRequest,
+                request,
+                inFlightRequests,
+                memoryBytes,
+                watchStreams,
+                pipelineStreams,
+                pipelineCalls);
+    }
+
+    /** Whether the value size limit is below its default for a large heap, because of a smaller heap or a setting. */
     public boolean isLowered() {
-        return requestBytes < SizeLimits.DEFAULT_REQUEST;
+        return valueBytes < AUTO_VALUE_BYTES;
     }
 
-    /** @throws ConfigException if this process has too little heap for {@link #requestBytes} */
+    /** @throws ConfigException if this process has too little heap for {@link #requestBytes} and {@link #valueBytes} */
     public void requireHeap() {
-        long needed = (long) REQUESTS_PER_HEAP * requestBytes;
+        // GETSET puts two values into one log entry, even where the request size limit is lower than that.
+        long needed = (long) REQUESTS_PER_HEAP * Math.max(requestBytes, 2L * valueBytes);
         if (needed > heapBytes()) {
-            throw new ConfigException(
-                    "aitta.limits.request-bytes = " + requestBytes + " needs a heap of " + (needed >> 20)
-                            + " MiB, and this process has " + (heapBytes() >> 20)
-                            + " MiB. Raise -Xmx, or lower that setting and"
-                            + " aitta.limits.value-bytes");
+            throw new ConfigException("aitta.limits.request-bytes = " + requestBytes + " with value-bytes = "
+                    + valueBytes + " needs a heap of " + (needed >> 20)
+                    + " MiB, and this process has " + (heapBytes() >> 20)
+                    + " MiB. Raise -Xmx, or lower these settings");
         }
     }
 
@@ -84,19 +121,26 @@ public record LimitSettings(
     }
 
     static LimitSettings read(ConfigSection section, boolean hasSqlJournal) {
+        return read(section, hasSqlJournal, heapBytes());
+    }
+
+    static LimitSettings read(ConfigSection section, boolean hasSqlJournal, long heapBytes) {
         long memory = section.longBytes("memory", 0, 1L << 40);
-        int value = size(section, "value-bytes", SizeLimits.MAX_REQUEST / VALUES_PER_REQUEST);
+        int value = size(section, "value-bytes", SizeLimits.MAX_VALUE);
         int request = size(section, "request-bytes", SizeLimits.MAX_REQUEST);
         if (request == 0) {
             long fitting = Math.min(
-                    heapBytes() / (hasSqlJournal ? REQUESTS_PER_HEAP_WITH_SQL : REQUESTS_PER_HEAP),
+                    heapBytes / (hasSqlJournal ? REQUESTS_PER_HEAP_WITH_SQL : REQUESTS_PER_HEAP),
                     memory == 0 ? Long.MAX_VALUE : memory / REQUESTS_PER_BUDGET);
-            request = Math.max(VALUES_PER_REQUEST * value, (int)
-                    Long.highestOneBit(Math.min(fitting, SizeLimits.DEFAULT_REQUEST)));
+            request = Math.max(automaticRequest(fitting), automaticRequest(value, heapBytes));
+        }
+        if (value == 0) {
+            long fitting = memory == 0 ? request : Math.min(request, memory / 2);
+            value = largeValueFor(fitting).orElse(Math.min(request, SizeLimits.DEFAULT_REQUEST) / NAMES_PER_REQUEST);
         }
         var limits = new LimitSettings(
                 size(section, "key-bytes", 32 << 10),
-                value > 0 ? value : Math.min(request, SizeLimits.DEFAULT_REQUEST) / VALUES_PER_REQUEST,
+                value,
                 section.integer("keys-per-request", 1, 1_000_000),
                 request,
                 section.integer("in-flight-requests", 1, 1_000_000),
@@ -105,14 +149,44 @@ public record LimitSettings(
                 section.integer("pipeline-streams", 0, 1_000_000),
                 section.integer("pipeline-calls", 1, 1_000_000));
         section.require(
-                request >= VALUES_PER_REQUEST * Math.max(limits.maxKeyBytes(), limits.valueBytes),
+                request >= Math.max(NAMES_PER_REQUEST * limits.maxKeyBytes(), requestFor(value)),
                 "request-bytes",
-                "auto, or at least four times key-bytes and four times value-bytes");
+                "auto, or at least four times key-bytes and an eighth more than value-bytes");
         section.require(
                 memory == 0 || memory >= 2L * limits.valueBytes,
                 "memory",
                 "0, or at least twice aitta.limits.value-bytes (" + limits.valueBytes + ")");
         return limits;
+    }
+
+    /** The automatic request size limit, if the memory suffices for requests of {@code fittingBytes}. */
+    private static int automaticRequest(long fittingBytes) {
+        return largeValueFor(fittingBytes).map(LimitSettings::requestForTwo).orElse((int)
+                Long.highestOneBit(fittingBytes));
+    }
+
+    /** The request size limit that a configured value size needs. If the heap allows it, names may have that size too. */
+    private static int automaticRequest(int valueBytes, long heapBytes) {
+        int withNames = NAMES_PER_REQUEST * valueBytes;
+        boolean fits = withNames <= heapBytes / REQUESTS_PER_HEAP;
+        return Math.min(SizeLimits.MAX_REQUEST, fits ? withNames : requestForTwo(valueBytes));
+    }
+
+    /** The automatic limit for values; empty if requests of this size are too small for more than 16 MiB. */
+    private static Optional<Integer> largeValueFor(long requestBytes) {
+        return Stream.of(AUTO_VALUE_BYTES, AUTO_VALUE_BYTES / 2)
+                .filter(value -> requestForTwo(value) <= requestBytes)
+                .findFirst();
+    }
+
+    /** The smallest request that holds a value. The extra eighth suffices for a key of 900 bytes in each chunk. */
+    private static int requestFor(int valueBytes) {
+        return valueBytes + valueBytes / 8;
+    }
+
+    /** LMOVE reads its item twice, and a string in a script may have half the size of a request. */
+    private static int requestForTwo(int valueBytes) {
+        return 2 * requestFor(valueBytes);
     }
 
     /** Reads a size in bytes; 0 if the setting is {@code auto}. */

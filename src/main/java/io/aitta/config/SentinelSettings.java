@@ -9,9 +9,10 @@ import java.util.OptionalInt;
  * @param port the port to listen on; 0 for any free port, and empty for no Sentinel port
  * @param externalListener a second Sentinel port, whose clients are told the external addresses; see
  *     {@link RedisSettings#externalListener}
+ * @param listAllMasters whether SENTINEL MASTERS lists all master names for anonymous connections too
  */
-public record SentinelSettings(OptionalInt port, OptionalInt externalListener) {
-    public static final SentinelSettings OFF = new SentinelSettings(OptionalInt.empty(), OptionalInt.empty());
+public record SentinelSettings(OptionalInt port, OptionalInt externalListener, boolean listAllMasters) {
+    public static final SentinelSettings OFF = new SentinelSettings(OptionalInt.empty(), OptionalInt.empty(), false);
 
     static SentinelSettings read(ConfigSection section, RedisSettings redis) {
         var externalListener = section.portUnless("off", "external-listener");
@@ -19,6 +20,7 @@ public record SentinelSettings(OptionalInt port, OptionalInt externalListener) {
                 externalListener.isEmpty() || redis.externalListener().isPresent(),
                 "external-listener",
                 "set together with aitta.redis.external-listener");
-        return new SentinelSettings(section.listenPortUnless("off", "port"), externalListener);
+        return new SentinelSettings(
+                section.listenPortUnless("off", "port"), externalListener, section.flag("list-all-masters"));
     }
 }

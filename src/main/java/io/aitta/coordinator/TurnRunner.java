@@ -314,10 +314,10 @@ final class TurnRunner {
             }
         }
         // The entry has the outcome twice, for the lane's session and for the client's: see SizeLimits.ENTRY.
-        boolean fits = operation.session() == null || changeBytes + 2L * outcome.length <= 2L * SizeLimits.MAX_REQUEST;
-        return fits
-                ? null
-                : Rejected.resultsTooLarge(SizeLimits.MAX_REQUEST / 2).outcome();
+        // The lower limit of cluster version 4 keeps the entry readable for nodes of release 0.4.0.
+        int limit = SizeLimits.MAX_REQUEST_OF_VERSION_4;
+        boolean fits = operation.session() == null || changeBytes + 2L * outcome.length <= 2L * limit;
+        return fits ? null : Rejected.resultsTooLarge(limit / 2).outcome();
     }
 
     /** Releases the memory of the entry and of the rows. */

@@ -36,6 +36,8 @@ public final class GrpcWrite<Q extends Message> {
 
         void value(ByteString value, String field);
 
+        void fieldName(ByteString name, String field);
+
         void condition(Condition condition, String field);
 
         void timeToLive(long millis, String field);

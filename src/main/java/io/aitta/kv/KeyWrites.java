@@ -147,7 +147,7 @@ record KeyWrites(KeySpace keys, TableSettings table) {
             checks.reject(ErrorReason.MALFORMED_REQUEST, "fields", NEEDS_FIELDS);
         }
         for (HashField field : request.getFieldsList()) {
-            checks.value(field.getName(), "fields");
+            checks.fieldName(field.getName(), "fields");
             checks.value(field.getValue(), "fields");
         }
     }

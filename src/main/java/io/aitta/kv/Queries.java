@@ -44,7 +44,8 @@ public final class Queries {
      * multi-get. The value is a single row, unless the read {@link #needsChunks}.
      */
     public static boolean needsOnlyValue(GetOperation get) {
-        return !get.getKey().isEmpty();
+        // A get with no field at all reads the empty key, for MGET or EXISTS in a split table.
+        return !get.getKey().isEmpty() || !(get.hasRedis() || get.hasRows() || get.hasSince());
     }
 
     /** Whether a read that {@link #needsOnlyValue} cannot be served from its key's row alone. */

@@ -2,10 +2,12 @@ package io.aitta.kv;
 
 import com.google.common.collect.Iterables;
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.common.Invariant;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.rows.Expiry;
+import io.aitta.kv.rows.ValueTypes;
 import io.aitta.kv.space.Rejected;
 import io.aitta.proto.record.v1.Deliveries;
 import io.aitta.proto.record.v1.Locks;
@@ -17,6 +19,7 @@ import io.aitta.proto.record.v1.Wait;
 import io.aitta.proto.record.v1.Waiting;
 import io.aitta.proto.record.v1.WakeUp;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -247,6 +250,15 @@ final class WaiterService {
             waiters.foundNothing();
             return true;
         }
+        if (ran.outcome().getRedis().getKind() == RedisReply.Kind.ERROR) {
+            entry.rollBack();
+            if (ignoresKey(waiter, entry)) {
+                waiters.foundNothing();
+                return true;
+            } else if (!waiter.operation().hasWakeUp()) {
+                return deliverIfItFits(waiter, ran.outcome(), entry);
+            }
+        }
         if (waiter.operation().hasWakeUp()) {
             entry.rollBack();
             wakeUps.reserve(waiter.operation().getWakeUp(), waiter.blocking());
@@ -264,6 +276,36 @@ final class WaiterService {
             entry.rollBack();
         }
         return fits;
+    }
+
+    /**
+     * Whether the key for which a waiter is tried had the right type only for a moment, within one transaction. Redis
+     * would not have tried that waiter. XREADGROUP is the exception: it fails when its stream is gone.
+     */
+    private boolean ignoresKey(Waiters.Waiter waiter, EntryBuilder entry) {
+        var blocking = waiter.blocking();
+        var request = waiter.operation().getRedis();
+        if (blocking.type() == ValueType.VALUE_TYPE_STREAM && blocking.group().isPresent()
+                || !Feature.REDIS_EDGE_CASES.isEnabledAt(request.getTable().getClusterVersion())) {
+            return false;
+        }
+        return !inspect("type", waiters.nextKey(), waiter.operation(), entry)
+                .map(type -> type.getText().toStringUtf8().equals(ValueTypes.name(blocking.type())))
+                .orElse(true);
+    }
+
+    /** Runs a command that reads one key, in the table of a waiter. The result is empty if the command could not run. */
+    private static Optional<RedisReply> inspect(String command, ByteString key, Operation waiting, EntryBuilder entry) {
+        var read = RedisCommand.newBuilder()
+                .addArguments(ByteString.copyFromUtf8(command))
+                .addArguments(key);
+        var operation =
+                Operation.newBuilder().setRedis(waiting.getRedis().toBuilder().setCommands(0, read));
+        var execution = entry.execute(operation.build(), false);
+        entry.rollBack();
+        return execution instanceof Execution.Completed ran
+                ? Optional.of(ran.outcome().getRedis())
+                : Optional.empty();
     }
 
     /** Whether an element must not be popped for a lane before it has shown that its node is alive. */
@@ -304,15 +346,9 @@ final class WaiterService {
             // One XREADGROUP may take all new entries, so a group has one wake-up at a time.
             return reserved > 0;
         }
-        var count = RedisCommand.newBuilder()
-                .addArguments(ByteString.copyFromUtf8(command.type() == ValueType.VALUE_TYPE_LIST ? "llen" : "zcard"))
-                .addArguments(key);
-        var operation =
-                Operation.newBuilder().setRedis(waiting.getRedis().toBuilder().setCommands(0, count));
-        var execution = entry.execute(operation.build(), false);
-        entry.rollBack();
-        return execution instanceof Execution.Completed ran
-                && ran.outcome().getRedis().getInteger() <= reserved;
+        return inspect(command.type() == ValueType.VALUE_TYPE_LIST ? "llen" : "zcard", key, waiting, entry)
+                .filter(count -> count.getInteger() <= reserved)
+                .isPresent();
     }
 
     /** Handles a node's report that it has used a wake-up. The element, if it is still there, goes to the next waiter. */

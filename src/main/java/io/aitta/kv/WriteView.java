@@ -7,6 +7,7 @@ import com.google.protobuf.CodedOutputStream;
 import io.aitta.common.Invariant;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RemovalHistory.Removal;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
 import io.aitta.kv.rows.KeySpan;
@@ -306,6 +307,7 @@ final class WriteView extends KeySpace {
 
     @Override
     public void put(ByteString key, ByteString value, long expiresAtMillis, KeyspaceEvent event) {
+        requireStorable(key);
         var change = change(Change.Kind.SET, key)
                 .setEvent(event.text())
                 .setValue(value)
@@ -326,6 +328,13 @@ final class WriteView extends KeySpace {
         return row(set.getKey());
     }
 
+    /** Redis commands may name the empty key, so that programs can read or delete it, but must not create it. */
+    private static void requireStorable(ByteString key) {
+        if (key.isEmpty()) {
+            throw RedisException.emptyKey();
+        }
+    }
+
     /**
      * Adds to a change what is needed to replace the old value: the deletion of its rows and of its expiry index entry.
      *
@@ -340,6 +349,7 @@ final class WriteView extends KeySpace {
 
     @Override
     public void putCollection(Change.Builder change) {
+        requireStorable(change.getKey());
         row(change.getKey()).ifPresent(old -> replaceExpiry(old, change));
         mayHoldCollections = true;
         rows().countLogged(-writes.dropSupersededMetadata(change.getKey()));

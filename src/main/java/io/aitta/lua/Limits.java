@@ -304,7 +304,8 @@ public final class Limits {
 
     void checkBuffer(int bytes) {
         if (bytes > bufferBytes) {
-            throw new Exceeded("the limit of " + (bufferBytes >> 20) + " MiB for a string in a library function");
+            throw new Exceeded("the limit of " + (bufferBytes >> 20)
+                    + " MiB for a string in a library function (half of aitta.limits.request-bytes)");
         }
     }
 
@@ -318,6 +319,6 @@ public final class Limits {
     }
 
     private Exceeded outOfMemory() {
-        return new Exceeded("the memory limit of " + (memoryBytes >> 20) + " MiB");
+        return new Exceeded("the memory limit of " + (memoryBytes >> 20) + " MiB (twice aitta.limits.request-bytes)");
     }
 }

@@ -22,6 +22,8 @@ public final class Sandbox implements AutoCloseable {
     /** How deeply Lua and Java may call each other. Each level takes a few KiB of the thread's stack. */
     private static final int MAX_NESTING = 64;
 
+    private static final long CLOCK_ORIGIN_NANOS = System.nanoTime();
+
     // The stack indexes of the values that sandbox.lua returns, which stay at the bottom of the stack.
     private static final int GLOBALS = 1;
     private static final int COMPILED = 2;
@@ -91,6 +93,8 @@ public final class Sandbox implements AutoCloseable {
             errorLine = stack.integer(1, 1);
             return 0;
         });
+        // As in Redis, only differences are meaningful. They are elapsed time here, and the server's CPU time in Redis.
+        functions.put("os.clock", stack -> stack.push((System.nanoTime() - CLOCK_ORIGIN_NANOS) / 1e9));
         json.register(functions);
         numbers.register(functions);
         StringLibrary.register(functions);

@@ -81,7 +81,7 @@ final class Node implements AutoCloseable {
         if (limits.isLowered()) {
             log.info(
                     "Values may have {} KiB, and requests {} KiB (aitta.limits.value-bytes and request-bytes). The defaults of"
-                            + " 16 and 64 MiB need a heap of 1 GiB, or 4 GiB with a journal in SQL",
+                            + " 64 and 144 MiB need a heap of 2 GiB, or 8 GiB with a journal in SQL",
                     limits.valueBytes() >> 10,
                     limits.requestBytes() >> 10);
         }

@@ -17,7 +17,7 @@ final class JsonLinesReader implements RowReader {
      * The maximum line length, enough for the largest value in base64. Without a limit, a file with no newlines could
      * exhaust the heap.
      */
-    private static final int MAX_CHARACTERS = SizeLimits.MAX_REQUEST / 2;
+    private static final int MAX_CHARACTERS = SizeLimits.MAX_REQUEST / 3 * 4;
 
     private static final int READ_CHARACTERS = 8_192;
 

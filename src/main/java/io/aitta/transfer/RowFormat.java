@@ -114,7 +114,7 @@ public enum RowFormat {
      * Raises Jackson's limit on the length of a string, whose default is too low for a value of maximum size in Base64.
      */
     private static final StreamReadConstraints LONG_STRINGS = StreamReadConstraints.builder()
-            .maxStringLength(SizeLimits.MAX_REQUEST)
+            .maxStringLength(SizeLimits.MAX_REQUEST / 3 * 4)
             .build();
 
     public static final ObjectMapper JSON = new ObjectMapper(

@@ -41,9 +41,6 @@ public final class RowWriter implements Pump.Sink<Object> {
             ErrorReason.MALFORMED_REQUEST,
             ErrorReason.WRONG_TYPE);
 
-    /** The largest value that any cluster can be configured to accept, in bytes. */
-    private static final int MAX_VALUE_BYTES = SizeLimits.MAX_REQUEST / 4;
-
     /**
      * The number of keys whose last attempt is remembered. It exceeds the number of rows in flight, so no key is
      * forgotten while it is being written.
@@ -153,7 +150,7 @@ public final class RowWriter implements Pump.Sink<Object> {
 
     private CompletionStage<Boolean> writeAlone(Row row) {
         long millis = row.remainingMillis().orElse(0);
-        if (row.isString() && row.value().size() > MAX_VALUE_BYTES) {
+        if (row.isString() && row.value().size() > SizeLimits.MAX_VALUE) {
             return tooLarge(row.value().size());
         } else if (row.isString()) {
             var options = millis == 0
@@ -168,7 +165,7 @@ public final class RowWriter implements Pump.Sink<Object> {
     public static CompletionStage<RedisReply> execute(AittaTable table, List<ByteString> command) {
         long bytes = command.stream().mapToLong(ByteString::size).sum();
         boolean isTooLarge =
-                bytes > SizeLimits.MAX_REQUEST / 2 || command.stream().anyMatch(word -> word.size() > MAX_VALUE_BYTES);
+                bytes > SizeLimits.MAX_REQUEST || command.stream().anyMatch(word -> word.size() > SizeLimits.MAX_VALUE);
         return isTooLarge ? tooLarge(bytes) : table.execute(command);
     }
 

@@ -135,9 +135,9 @@ class SettingsTest {
                 "aitta.node.seeds | a:0 | HOST:PORT of other nodes",
                 "aitta.grpc.default-deadline | soon | a time from 1 ms to 3600 s",
                 "aitta.grpc.default-deadline | 2 minutes | no longer than aitta.grpc.max-deadline",
-                "aitta.limits.value-bytes | 65 MiB | a size from 1 to 67,108,864 bytes",
+                "aitta.limits.value-bytes | 257 MiB | a size from 1 to 268,435,456 bytes",
                 "aitta.limits.request-bytes | 1 KiB | auto, or at least four times key-bytes",
-                "aitta.limits.request-bytes | 257 MiB | a size from 1 to 268,435,456 bytes",
+                "aitta.limits.request-bytes | 289 MiB | a size from 1 to 301,989,888 bytes",
             })
     void theErrorForAnInvalidValueNamesTheAllowedOnes(String key, String value, String right) {
         rejected(overriding(key, value), key + " = ", value, "(the command line): must be " + right);
@@ -200,9 +200,9 @@ class SettingsTest {
 
     @Test
     void eachSizeLimitIsDerivedFromTheOtherLimitAndTheMemory() {
-        var raised = Settings.of(Map.of("aitta.limits.value-bytes", "64 MiB")).limits();
-        assertThat(raised.requestBytes()).isEqualTo(256 << 20);
-        assertThatThrownBy(raised::requireHeap).hasMessageContaining("needs a heap of 4096 MiB");
+        var raised = Settings.of(Map.of("aitta.limits.value-bytes", "256 MiB")).limits();
+        assertThat(raised.requestBytes()).isEqualTo(288 << 20);
+        assertThatThrownBy(raised::requireHeap).hasMessageContaining("needs a heap of 8192 MiB");
 
         var lowered = Settings.of(Map.of("aitta.limits.memory", "32 MiB")).limits();
         assertThat(List.of(lowered.valueBytes(), lowered.requestBytes())).containsExactly(2 << 20, 8 << 20);

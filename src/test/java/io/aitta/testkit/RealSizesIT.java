@@ -29,7 +29,7 @@ class RealSizesIT {
             .set("aitta.grpc.default-deadline", "60 s");
 
     @Test
-    void valuesOf16MiBAndRepliesOf48MiBSurviveTheirPrimary() {
+    void valuesOf32MiBAndRepliesOf48MiBSurviveTheirPrimary() {
         var table = aitta.client().table("default");
         table.set("grpc", VALUE).await();
         var primary = aitta.primaryOf("default", "grpc");
@@ -37,12 +37,15 @@ class RealSizesIT {
                 aitta.nodes().stream().filter(node -> node != primary).findAny().orElseThrow();
         try (var redis = new RespClient(other.redisAddress())) {
             assertThat(redis.call("RPUSH", "list", VALUE, VALUE, VALUE)).isEqualTo(3L);
-            assertThat(redis.call("SET", "k", VALUE + "x")).asString().contains("exceeds maximum allowed size");
+            String largest = VALUE.repeat(2);
+            assertThat(redis.call("HSET", "hash", "field", largest)).isEqualTo(1L);
+            assertThat(redis.call("SET", "k", largest + "x")).asString().contains("exceeds maximum allowed size");
 
             primary.kill();
 
             var reply = redis.call("EVAL", "return redis.call('lpop', 'list', 3)", "0");
             assertThat(Collections.nCopies(3, VALUE).equals(reply)).isTrue();
+            assertThat(largest.equals(redis.call("HGET", "hash", "field"))).isTrue();
             assertThat(redis.call("EXISTS", "list", "k")).isEqualTo(0L);
             redis.write("GET grpc\r\n".repeat(70));
             for (int i = 0; i < 70; i++) {

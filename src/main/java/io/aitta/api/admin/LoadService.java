@@ -115,7 +115,7 @@ record LoadService(
                 .setBitmapBytes(ofTable)
                 .setKeyBytes(limits.maxKeyBytes())
                 .setValueBytes(ofTable > 0 ? Math.min(ofTable, limits.valueBytes()) : limits.valueBytes())
-                .setNameBytes(limits.valueBytes())
+                .setNameBytes(limits.nameBytes())
                 .setRequestBytes(limits.requestBytes());
         return completedFuture(response.build());
     }
@@ -169,7 +169,7 @@ record LoadService(
                 .setClusterVersion(view.current().clusterVersion())
                 .setMaxKeyBytes(limits.maxKeyBytes())
                 .setMaxValueBytes(limits.valueBytes())
-                .setMaxNameBytes(limits.valueBytes())
+                .setMaxNameBytes(limits.nameBytes())
                 .setMaxRequestBytes(limits.requestBytes())
                 .build();
         return serve(loads -> loads.finish(request, settings, call.deadlineNanos())

@@ -25,7 +25,7 @@ import org.apache.pekko.stream.javadsl.Sink;
 final class RequestBodies {
     /** The minimum time allowed for reading a body, even if the request has a shorter timeout. */
     private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);
-    /** The maximum number of bytes that are read from any body, even just to discard them. */
+    /** The maximum number of bytes of a body that are read just to discard them. */
     private static final int MAX_DRAINED_BYTES = SizeLimits.DEFAULT_REQUEST;
 
     private final Materializer materializer;
@@ -102,7 +102,7 @@ final class RequestBodies {
         var killSwitch = KillSwitches.shared("request-body");
         abort.thenAccept(killSwitch::abort);
         return request.entity()
-                .withSizeLimit(MAX_DRAINED_BYTES)
+                .withSizeLimit((long) count + MAX_DRAINED_BYTES)
                 .getDataBytes()
                 .via(killSwitch.<org.apache.pekko.util.ByteString>flow())
                 .completionTimeout(timeout)

@@ -35,7 +35,7 @@ public record RequestValidator(LimitSettings limits) {
 
     /** The maximum value size in bytes, considering both the table's limit and the node's. */
     private int maxValueBytes(TableRoutes table) {
-        return table.maxValueBytes(limits.valueBytes());
+        return table.maxValueBytes(limits);
     }
 
     /** The table settings that the primary needs to evaluate a request. */
@@ -43,7 +43,7 @@ public record RequestValidator(LimitSettings limits) {
         return TableSettings.newBuilder()
                 .setDefaultTimeToLiveMillis(table.defaultTimeToLiveMillis())
                 .setMaxValueBytes(maxValueBytes(table))
-                .setMaxRequestBytes(limits.requestBytes())
+                .setMaxRequestBytes(limits.at(table.clusterVersion()).requestBytes())
                 .setSharded(table.isSharded())
                 .setClusterVersion(table.clusterVersion())
                 .build();
@@ -51,7 +51,7 @@ public record RequestValidator(LimitSettings limits) {
 
     void value(ByteString value, String field, TableRoutes table) {
         atMost(
-                limits.valueBytes(),
+                limits.at(table.clusterVersion()).valueBytes(),
                 value.size(),
                 ErrorReason.VALUE_TOO_LARGE,
                 field,
@@ -62,6 +62,16 @@ public record RequestValidator(LimitSettings limits) {
                     + "' takes, %,d (its option max-value-bytes)";
             atMost(ofTable, value.size(), ErrorReason.VALUE_TOO_LARGE, field, message);
         }
+    }
+
+    void fieldName(ByteString name, String field, TableRoutes table) {
+        value(name, field, table);
+        atMost(
+                limits.nameBytes(),
+                name.size(),
+                ErrorReason.VALUE_TOO_LARGE,
+                field,
+                "a name of %,d bytes is more than a quarter of aitta.limits.request-bytes, %,d");
     }
 
     /** @param millis the time to live in milliseconds, unsigned */

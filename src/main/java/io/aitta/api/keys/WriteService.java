@@ -71,6 +71,11 @@ public record WriteService(PartitionAccess partitions, Routing routing, RequestV
         }
 
         @Override
+        public void fieldName(ByteString name, String field) {
+            validator.fieldName(name, field, table);
+        }
+
+        @Override
         public void condition(Condition condition, String field) {
             validator.condition(condition, field, table);
         }

@@ -83,6 +83,8 @@ public final class Client extends Recipient {
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
     boolean followsRedirects;
+    /** Whether the client has sent a write or a script since INFO last counted keys for it. */
+    boolean mayHaveWritten;
 
     /**
      * The routes with which commands are planned; null means the node's newest routes. They do not change while fragments
@@ -121,12 +123,24 @@ public final class Client extends Recipient {
         return waiter;
     }
 
+    /** Returns {@link #mayHaveWritten}, and resets it. */
+    public boolean takeMayHaveWritten() {
+        boolean result = mayHaveWritten;
+        mayHaveWritten = false;
+        return result;
+    }
+
     public boolean isResp3() {
         return protocol >= 3;
     }
 
     public String name() {
         return name;
+    }
+
+    /** Whether the client has sent neither its own name nor that of its library. */
+    public boolean isAnonymous() {
+        return name.isEmpty() && library.isEmpty();
     }
 
     @Override
@@ -254,7 +268,7 @@ public final class Client extends Recipient {
         int bytes = request.byteCount + (queuedScripts.add(request.script) ? request.script.getSerializedSize() : 0);
         int limit = request.services.limits().requestBytes();
         if (queuedBytes + bytes + (long) QUEUED_OVERHEAD_BYTES / 2 * queued().size() > limit) {
-            throw RedisException.tooLarge("the transaction", limit);
+            throw RedisException.tooLarge("the transaction", limit, "aitta.limits.request-bytes");
         }
         request.isQueued = true;
         queued().add(request);

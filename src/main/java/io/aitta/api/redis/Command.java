@@ -70,6 +70,10 @@ public record Command(String name, int arity, Permission right, Keys keys, boole
         return keys != Keys.NONE || name.equals("ping");
     }
 
+    boolean mayWrite() {
+        return right == Permission.WRITE || name.equals("eval") || name.equals("evalsha");
+    }
+
     boolean usesScripts() {
         return ScriptRegistry.isEval(name) || name.equals("script");
     }

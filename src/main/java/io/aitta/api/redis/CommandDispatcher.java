@@ -160,6 +160,7 @@ public final class CommandDispatcher {
                 throw request.rejection;
             }
             services.permissions().admit(request);
+            client.mayHaveWritten |= command.mayWrite();
             if (services.isLoading() && command.isRejectedWhileLoading() && !client.isOnSentinelPort) {
                 throw TableNames.notKnownYet();
             }

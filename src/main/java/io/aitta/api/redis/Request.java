@@ -179,7 +179,8 @@ public final class Request extends Arguments {
     /** Checks the size of an atomic operation. */
     void requireRequestFits(MessageLite operation) {
         if (operation.getSerializedSize() > services.limits().requestBytes()) {
-            throw RedisException.tooLarge("atomic request", services.limits().requestBytes());
+            throw RedisException.tooLarge(
+                    "atomic request", services.limits().requestBytes(), "aitta.limits.request-bytes");
         }
     }
 }

@@ -8,6 +8,7 @@ import io.aitta.api.redis.push.Subscriptions;
 import io.aitta.api.redis.push.Tracking;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.LimitSettings;
+import io.aitta.config.SentinelSettings;
 import io.aitta.proto.v1.Admin;
 
 /**
@@ -24,7 +25,8 @@ public record Services(
         KeyspaceNotifications notifications,
         Tracking tracking,
         Monitors monitors,
-        Statistics statistics) {
+        Statistics statistics,
+        SentinelSettings sentinel) {
     /** The services for the Sentinel port, whose subscribers get no messages of applications. */
     public Services forSentinelPort() {
         return new Services(
@@ -38,7 +40,8 @@ public record Services(
                 notifications,
                 tracking,
                 new Monitors(),
-                statistics);
+                statistics,
+                sentinel);
     }
 
     public LimitSettings limits() {

@@ -3,6 +3,7 @@ package io.aitta.cli.command;
 import com.google.protobuf.ByteString;
 import io.aitta.cli.text.Text;
 import io.aitta.common.Exceptions;
+import io.aitta.common.SizeLimits;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -13,8 +14,8 @@ import java.nio.file.Path;
 
 /** Reads and writes values in files, and reads them from pipes. */
 public final class ValueFiles {
-    /** The maximum number of bytes that are read for a value. The cluster's limit is lower. */
-    public static final int MAX_BYTES = 64 << 20;
+    /** The maximum number of bytes that are read for a value. The cluster's limit may be lower. */
+    public static final int MAX_BYTES = SizeLimits.MAX_VALUE;
 
     private ValueFiles() {}
 
@@ -47,7 +48,7 @@ public final class ValueFiles {
             byte[] bytes = in.readNBytes(MAX_BYTES + 1);
             if (bytes.length > MAX_BYTES) {
                 throw CommandException.badInput(
-                        name + " holds more than 64 MiB; no value is that large, see aitta.limits.value-bytes");
+                        name + " holds more than 256 MiB; no value is that large, see aitta.limits.value-bytes");
             }
             return ByteString.copyFrom(bytes);
         } catch (IOException e) {

@@ -27,7 +27,7 @@ final class RdbInput {
     private static final int ITEM_OVERHEAD = 32;
 
     /** No cluster accepts a value of this size. */
-    private static final int MAX_STRING_BYTES_IN_FILE = SizeLimits.MAX_REQUEST / 4 + (1 << 20);
+    private static final int MAX_STRING_BYTES_IN_FILE = SizeLimits.MAX_VALUE + (1 << 20);
 
     private static final int SKIPPED_BLOCK_BYTES = 1 << 20;
 

@@ -244,6 +244,9 @@ public final class DumpCommands {
         for (int i = 0; i < strings; i++) {
             boolean isName = type == ValueType.VALUE_TYPE_HASH && i == 0;
             int limit = isName ? table.getMaxNameBytes() : table.getMaxValueBytes();
+            if (type == ValueType.VALUE_TYPE_SET || type == ValueType.VALUE_TYPE_SORTED_SET) {
+                limit = Math.min(limit, table.getMaxNameBytes());
+            }
             if (element.get(i).size() > limit) {
                 throw RedisException.tooLarge("string", limit);
             }

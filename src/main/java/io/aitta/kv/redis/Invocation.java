@@ -1,6 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.Feature;
 import io.aitta.kv.space.KeySpace;
 import io.aitta.kv.space.Rejected;
 import io.aitta.kv.types.Elements;
@@ -24,6 +25,9 @@ public final class Invocation extends Arguments {
 
     /** The approximate heap size of an open collection, in bytes. */
     private static final int OPERAND_BYTES = 256;
+
+    private static final String VALUE_LIMIT = "aitta.limits.value-bytes, or the table's option max-value-bytes";
+    private static final String NAME_LIMIT = "a quarter of aitta.limits.request-bytes, or aitta.limits.value-bytes";
 
     private final RedisCommand command;
     private final TableSettings table;
@@ -74,6 +78,11 @@ public final class Invocation extends Arguments {
         return table;
     }
 
+    /** Whether {@link Feature#REDIS_EDGE_CASES} is enabled. */
+    public boolean hasEdgeCases() {
+        return Feature.REDIS_EDGE_CASES.isEnabledAt(table.getClusterVersion());
+    }
+
     /** The time to live of a new key if the command specifies none, in milliseconds; 0 if such keys never expire. */
     public long defaultTimeToLiveMillis() {
         return table.getDefaultTimeToLiveMillis();
@@ -116,7 +125,7 @@ public final class Invocation extends Arguments {
     private void charge(int bytes) {
         heldBytes += bytes;
         if (heldBytes > maxBytes()) {
-            throw RedisException.tooLarge("working set of the command", maxBytes());
+            throw RedisException.tooLarge("working set of the command", maxBytes(), "aitta.limits.request-bytes");
         }
         memory.accept(bytes);
     }
@@ -173,17 +182,17 @@ public final class Invocation extends Arguments {
         return command.hasCursor() ? command.getCursor() : null;
     }
 
-    /** Checks the length of the key at a position. Unlike in Redis, a key must have at least one byte. */
+    /** Checks the length of the key at a position. The empty key is always missing: only its creation fails. */
     void checkKey(int position) {
-        if (bytes(position).isEmpty()) {
-            throw RedisException.limit("a key has at least one byte");
+        if (bytes(position).isEmpty() && !hasEdgeCases()) {
+            throw RedisException.emptyKey();
         }
-        limited(position, "key", table.getMaxKeyBytes());
+        limited(position, "key", table.getMaxKeyBytes(), "aitta.limits.key-bytes");
     }
 
     /** Returns an argument that will be stored as a value, after checking it against the table's size limit. */
     public ByteString newValue(int position) {
-        return limited(position, "string", table.getMaxValueBytes());
+        return limited(position, "string", table.getMaxValueBytes(), VALUE_LIMIT);
     }
 
     public List<ByteString> newValuesFrom(int position) {
@@ -193,12 +202,25 @@ public final class Invocation extends Arguments {
         return from(position);
     }
 
+    /** Returns an argument that will be a member of a set or sorted set, after checking its size. */
+    public ByteString newMember(int position) {
+        newValue(position);
+        return limited(position, "member", table.getMaxNameBytes(), NAME_LIMIT);
+    }
+
+    public List<ByteString> newMembersFrom(int position) {
+        for (int i = position; i < size(); i++) {
+            newMember(i);
+        }
+        return from(position);
+    }
+
     /**
      * Returns an argument that will be the name of a hash field, after checking its size. The gRPC API has the same
      * limit, so a backup, which is restored through gRPC, never has a name that is too long.
      */
     public ByteString fieldName(int position) {
-        return limited(position, "field name", table.getMaxNameBytes());
+        return limited(position, "field name", table.getMaxNameBytes(), NAME_LIMIT);
     }
 
     /**
@@ -215,9 +237,9 @@ public final class Invocation extends Arguments {
         }
     }
 
-    private ByteString limited(int position, String what, int limit) {
+    private ByteString limited(int position, String what, int limit, String setting) {
         if (bytes(position).size() > limit) {
-            throw RedisException.tooLarge(what, limit);
+            throw RedisException.tooLarge(what, limit, setting);
         }
         return bytes(position);
     }

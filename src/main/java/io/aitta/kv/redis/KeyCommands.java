@@ -5,6 +5,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.kv.rows.Chunks;
@@ -249,11 +250,24 @@ public final class KeyCommands {
                 replaces = true;
             } else if (!call.word(i).equals("DB") || !call.hasAfter(i)) {
                 throw RedisException.syntax();
-            } else if (call.integer(++i) != 0 || !call.table().getIsDefault()) {
-                throw new RedisException("ERR DB index is out of range");
+            } else {
+                requireOwnDatabase(call, call.integer(++i));
             }
         }
         return replaces;
+    }
+
+    private static void requireOwnDatabase(Invocation call, long database) {
+        if (database == 0 && call.table().getIsDefault()) {
+            return;
+        }
+        RedisException.require(
+                call.hasEdgeCases() && database >= 0 && database < NumberedDatabases.TABLES.size(),
+                "DB index is out of range");
+        if (!NumberedDatabases.TABLES.get((int) database).equals(call.table().getName())) {
+            throw RedisException.limit("COPY cannot write to another database, because each database is a separate"
+                    + " table; use DUMP, SELECT and RESTORE");
+        }
     }
 
     /**

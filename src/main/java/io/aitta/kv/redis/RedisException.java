@@ -58,6 +58,16 @@ public final class RedisException extends RuntimeException {
         return limit(String.format(Locale.ROOT, "%s exceeds maximum allowed size (%,d bytes)", what, limit));
     }
 
+    /** @param setting what determines the limit, so that an operator can raise it */
+    public static RedisException tooLarge(String what, int limit, String setting) {
+        return limit(tooLarge(what, limit).withoutCode() + "; the limit is " + setting);
+    }
+
+    /** The error for a write that would create the empty key, which in ranges of keys stands for "no limit". */
+    public static RedisException emptyKey() {
+        return limit("a key has at least one byte");
+    }
+
     /**
      * The error for a limit that Redis does not have. An application written for Redis does not expect such an error,
      * and would not notice a partial result. So the error aborts the whole transaction or script, which then has no
@@ -77,7 +87,7 @@ public final class RedisException extends RuntimeException {
                         + String.format(
                                 Locale.ROOT,
                                 "the reply exceeds maximum allowed size (%,d bytes); read it in pieces: with SCAN, HSCAN, SSCAN or ZSCAN,"
-                                        + " by smaller ranges, a lower COUNT, or with fewer keys",
+                                        + " by smaller ranges, a lower COUNT, or with fewer keys. Or raise aitta.limits.request-bytes",
                                 limit));
     }
 

@@ -283,9 +283,6 @@ public final class Elements {
             }
             if (order == 0) {
                 values.add(Optional.of(valueIn(row)));
-            } else {
-                // Lookups would not have read this row, so the row must not make the operation fail.
-                keys.rows().exemptFromReadLimit(rowKey.length + row.length);
             }
             return --stepsLeft[0] > 0 && values.size() < wanted.length;
         });

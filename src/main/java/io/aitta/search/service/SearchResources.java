@@ -30,7 +30,7 @@ record SearchResources(
         ScheduledExecutorService indexerThreads,
         ExecutorService queryThreads) {
 
-    /** An indexer's thread reads a value, of up to 16 MiB by default, before it can count the value. */
+    /** An indexer's thread reads a value, of up to 1/32 of the heap, before it can count the value. */
     private static final long HEAP_PER_INDEXER = 256 << 20;
 
     /** Lucene gains little from a larger write buffer. */

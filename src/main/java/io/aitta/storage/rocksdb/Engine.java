@@ -72,6 +72,13 @@ final class Engine {
     private static final double BLOOM_BITS_PER_KEY = 10;
     /** The share of the cache in which index and filter blocks, and blocks that were read twice, outlive other blocks. */
     private static final double CACHE_SHARE_FOR_INDEXES = 0.8;
+    /**
+     * A shard of the cache keeps no block that is larger than itself. A large element of a collection is one block, which
+     * every seek into the gap before that row reads, even a seek of another table. So the block must stay in the cache.
+     */
+    private static final long MIN_CACHE_SHARD_BYTES = 128 << 20;
+    /** RocksDB's own maximum if it chooses the number. */
+    private static final int MAX_CACHE_SHARDS = 64;
     /** The keys of an index block are prefix-compressed in groups of this many. */
     private static final int INDEX_RESTART_INTERVAL = 8;
     /** Higher levels of Zstandard cost more CPU time than they save space. */
@@ -215,7 +222,10 @@ final class Engine {
      */
     private static Options options(long blockCacheBytes, long writeBufferBytes, Deque<RocksObject> natives) {
         // Write buffers count as part of the cache, so that its capacity limits both.
-        var cache = new LRUCache(blockCacheBytes + writeBufferBytes, -1, false, CACHE_SHARE_FOR_INDEXES);
+        long capacity = blockCacheBytes + writeBufferBytes;
+        long shards = Math.max(1, Math.min(MAX_CACHE_SHARDS, capacity / MIN_CACHE_SHARD_BYTES));
+        int shardBits = Long.numberOfTrailingZeros(Long.highestOneBit(shards));
+        var cache = new LRUCache(capacity, shardBits, false, CACHE_SHARE_FOR_INDEXES);
         natives.push(cache);
         var writeBuffers = new WriteBufferManager(writeBufferBytes, cache);
         natives.push(writeBuffers);

@@ -38,7 +38,7 @@ final class ImportedTable {
     /** For a command that may not ask for the limits. */
     private static final KeyLimits HIGHEST_LIMITS = KeyLimits.newBuilder()
             .setKeyBytes(SizeLimits.MAX_REQUEST / 4)
-            .setValueBytes(SizeLimits.MAX_REQUEST / 4)
+            .setValueBytes(SizeLimits.MAX_VALUE)
             .setNameBytes(SizeLimits.MAX_REQUEST / 4)
             .setRequestBytes(SizeLimits.MAX_REQUEST)
             .build();

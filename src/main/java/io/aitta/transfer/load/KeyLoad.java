@@ -122,7 +122,7 @@ public final class KeyLoad implements AutoCloseable {
         } else if (row.isString() && row.value().size() > limits.getMaxValueBytes()) {
             String limit = limits.getMaxValueBytes() < limits.getMaxNameBytes()
                     ? "the table's option max-value-bytes"
-                    : "aitta.limits.value-bytes";
+                    : "the lower of the table's option max-value-bytes and aitta.limits.value-bytes";
             return Optional.of(String.format(
                     Locale.ROOT,
                     "a value of %,d bytes is more than %s = %,d",

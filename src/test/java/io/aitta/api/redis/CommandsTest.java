@@ -395,7 +395,8 @@ class CommandsTest {
         var command = new ArrayList<>(List.of("MGET"));
         command.addAll(Collections.nCopies(500, "large"));
         long before = open.partitions.valueBytesRead.get();
-        assertThat((String) client.call(command.toArray(String[]::new))).endsWith("or with fewer keys");
+        assertThat((String) client.call(command.toArray(String[]::new)))
+                .endsWith("or with fewer keys. Or raise aitta.limits.request-bytes");
         assertThat(open.partitions.valueBytesRead.get() - before)
                 .isLessThan(3L * OpenRedisServer.LIMITS.requestBytes());
     }

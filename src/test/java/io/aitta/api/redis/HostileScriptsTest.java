@@ -63,9 +63,11 @@ class HostileScriptsTest extends RedisNodeFixture {
 
     @Test
     void noScriptEscapesTheSandbox() {
-        for (String name :
-                "java host io os debug package require dofile loadfile getfenv setfenv newproxy".split(" ")) {
+        for (String name : "java host io debug package require dofile loadfile getfenv setfenv newproxy".split(" ")) {
             assertThat(eval("return loadstring('return " + name + "')()")).contains("nonexistent global variable");
+        }
+        for (String name : "execute exit getenv remove rename tmpname".split(" ")) {
+            assertThat(eval("return type(os." + name + ")")).isEqualTo("nil");
         }
     }
 

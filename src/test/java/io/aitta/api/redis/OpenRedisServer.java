@@ -70,7 +70,7 @@ public final class OpenRedisServer implements AutoCloseable {
                 first,
                 protection,
                 settings,
-                new SentinelSettings(OptionalInt.of(0), OptionalInt.empty()),
+                new SentinelSettings(OptionalInt.of(0), OptionalInt.empty(), false),
                 authenticationTimeout);
     }
 

@@ -411,7 +411,8 @@ class RedisServerTest {
         }
         assertThat(client.call("SET", "{big}2", value)).isEqualTo("QUEUED");
         assertThat(client.call("SET", "{big}3", value))
-                .isEqualTo("-ERR the transaction exceeds maximum allowed size (8,388,608 bytes)");
+                .isEqualTo("-ERR the transaction exceeds maximum allowed size (8,388,608 bytes); the limit is"
+                        + " aitta.limits.request-bytes");
         assertThat(client.call("SET", "{big}4", value)).isEqualTo("QUEUED");
         try (var other = open.client()) {
             assertThat((String) other.call("CLIENT", "LIST")).contains(" multi=0 ");
@@ -520,7 +521,33 @@ class RedisServerTest {
             node.partitions.scans.onCount = partition -> asked.getAndIncrement() == 0 ? noPrimary : null;
             assertThat(redis.call("INFO")).asString().contains("db0:keys=1,");
             node.partitions.scans.onCount = partition -> noPrimary;
-            assertThat(redis.call("INFO")).asString().contains("loading:0", "uncounted_db0:NO_PRIMARY");
+            assertThat(redis.call("INFO", "persistence", "keyspace"))
+                    .asString()
+                    .contains("loading:0", "uncounted_db0:NO_PRIMARY");
+        }
+    }
+
+    @Test
+    void aPlainInfoSharesARecentKeyCountUnlessItsConnectionHasWritten() throws Exception {
+        try (var node = new OpenRedisServer(FakeTopology.of(3, "default", 1), PortSecurity.NONE, 2);
+                var redis = node.client()) {
+            var counts = new AtomicInteger();
+            node.partitions.scans.onCount = partition -> {
+                counts.incrementAndGet();
+                return null;
+            };
+            long startNanos = System.nanoTime();
+            for (int i = 0; i < 100; i++) {
+                redis.call("INFO");
+            }
+            long seconds = Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
+            assertThat((long) counts.getAndSet(0)).isBetween(1L, 1 + seconds);
+
+            redis.call("INFO", "keyspace");
+            assertThat(counts).hasValue(1);
+            redis.call("SET", "a", "1");
+            redis.call("INFO");
+            assertThat(counts).hasValue(2);
         }
     }
 

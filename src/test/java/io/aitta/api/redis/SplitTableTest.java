@@ -107,7 +107,13 @@ class SplitTableTest extends RedisNodeFixture {
                 "RENAME " + a + " " + b);
         expect(redis, "null", "1", "1", "OK");
         send(redis, "ZCARD " + b, "KEYS *x", "RANDOMKEY", "DEL " + a + " " + b, "GET x" + a);
-        expect(redis, "1", "[" + b + "]", b, "1", "-ERR key exceeds maximum allowed size (8,192 bytes)");
+        expect(
+                redis,
+                "1",
+                "[" + b + "]",
+                b,
+                "1",
+                "-ERR key exceeds maximum allowed size (8,192 bytes); the limit is aitta.limits.key-bytes");
     }
 
     /** The values are more than a transaction may read. */

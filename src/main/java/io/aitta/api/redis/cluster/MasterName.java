@@ -38,6 +38,11 @@ public record MasterName(String table, OptionalInt partition) {
                 .sorted();
     }
 
+    /** The usual name of a table's master. The numbered databases share one. */
+    public static String of(String table) {
+        return NumberedDatabases.TABLES.contains(table) ? ALIAS : table;
+    }
+
     public static Optional<MasterName> find(RoutingTable routing, String name) {
         if (name.startsWith("_")) {
             return Optional.empty();

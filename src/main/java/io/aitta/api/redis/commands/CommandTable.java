@@ -138,7 +138,8 @@ public final class CommandTable {
         add("role", 1, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::role);
         addExclusive("sentinel", -2, Permission.ANY_TOKEN, Keys.NONE, Sentinel::sentinel);
         addExclusive("config", -2, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::config);
-        addExclusive("info", -1, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::info);
+        var keyCounts = new KeyCounts(System::nanoTime);
+        addExclusive("info", -1, Permission.ANY_TOKEN, Keys.NONE, request -> ServerCommands.info(request, keyCounts));
         add("lastsave", 1, Permission.ANY_TOKEN, Keys.NONE, ServerCommands::lastSave);
         add("latency", -2, Permission.ANY_TOKEN, Keys.NONE, SlowLogCommands::latency);
         addExclusive("slowlog", -2, Permission.ANY_TOKEN, Keys.NONE, SlowLogCommands::slowLog);

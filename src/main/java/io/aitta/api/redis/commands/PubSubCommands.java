@@ -36,7 +36,7 @@ public final class PubSubCommands {
                 .setPublication(Publications.of(
                         request,
                         request.client.table(),
-                        request.services.limits().valueBytes()));
+                        request.services.limits().nameBytes()));
         // Check the capacity while planning. In a transaction the message is sent after the commit, when it is too late
         // to reject the command.
         request.services.node().broadcaster().requireCapacity();

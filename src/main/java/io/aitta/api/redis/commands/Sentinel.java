@@ -133,7 +133,7 @@ public final class Sentinel {
         return switch (request.word(1)) {
             case "MYID" -> Reply.bulk(ClusterView.nameOf(self(request)));
             case "MASTERS" ->
-                Reply.lazy(() -> Reply.of(MasterName.all(routing)
+                Reply.lazy(() -> Reply.of(listed(request, routing)
                         .filter(name -> viewOf(request, routing, name).master() != null)
                         .map(name -> master(request, routing, name))
                         .toList()));
@@ -175,6 +175,21 @@ public final class Sentinel {
             case "FAILOVER" -> failover(request, routing);
             default -> throw request.unknownSubcommand();
         };
+    }
+
+    /**
+     * The names in SENTINEL MASTERS. Two kinds of clients send that command. redis-py looks up its master name in the
+     * list, and so needs all names. Ray has no master name, and aborts unless the list has exactly one. They differ in
+     * their handshake: redis-py sends the name of its library, and Ray is anonymous.
+     */
+    private static Stream<String> listed(Request request, RoutingTable routing) {
+        if (!request.client.isAnonymous() || request.services.sentinel().listAllMasters()) {
+            return MasterName.all(routing);
+        }
+        String selected = MasterName.of(request.client.table());
+        return MasterName.find(routing, selected).isPresent()
+                ? Stream.of(selected)
+                : MasterName.all(routing).limit(1);
     }
 
     /** The view of the master name in the request. Throws if there is no such table, or no reachable voter. */

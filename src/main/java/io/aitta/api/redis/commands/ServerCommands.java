@@ -108,8 +108,10 @@ public final class ServerCommands {
                 KeyspaceEvents.SETTING,
                 KeyspaceEvents.ofTable(request.services.routing().now(), request.client.table())
                         .toString());
+        int clusterVersion = request.services.node().topology().current().getClusterVersion();
         settings.put(
-                "proto-max-bulk-len", Integer.toString(request.services.limits().valueBytes()));
+                "proto-max-bulk-len",
+                Integer.toString(request.services.limits().at(clusterVersion).valueBytes()));
         settings.put("save", "");
         var slowLog = request.services.node().metrics().slowLog();
         settings.put(SLOW_THRESHOLD, Long.toString(slowLog.thresholdNanos() / 1000));
@@ -236,8 +238,8 @@ public final class ServerCommands {
 
     // ---- INFO and others --------------------------------------------------------------------------------------------
 
-    public static Plan info(Request request) {
-        var info = new ServerInfo(request);
+    static Plan info(Request request, KeyCounts keyCounts) {
+        var info = new ServerInfo(request, keyCounts);
         return new Plan.Async(() -> info.sections().thenApply(text -> to -> to.verbatim(text)));
     }
 

@@ -1,6 +1,5 @@
 package io.aitta.api.redis.commands;
 
-import io.aitta.api.redis.Client;
 import io.aitta.api.redis.ConnectionCommands;
 import io.aitta.api.redis.Databases;
 import io.aitta.api.redis.Modules;
@@ -12,7 +11,9 @@ import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.security.Role;
+import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Locale;
@@ -20,9 +21,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The reply to INFO, with the values that tools for Redis expect. {@code aitta info} shows the state of the cluster in
@@ -41,54 +43,39 @@ final class ServerInfo {
     private static final int HEAP_BYTES = 16 << 10;
 
     private final Request request;
+    private final KeyCounts keyCounts;
     private final Set<String> wanted;
     private final StringBuilder text = new StringBuilder();
 
-    ServerInfo(Request request) {
+    ServerInfo(Request request, KeyCounts keyCounts) {
         this.request = request;
+        this.keyCounts = keyCounts;
         this.wanted = IntStream.range(1, request.size()).mapToObj(request::word).collect(Collectors.toSet());
     }
 
     CompletionStage<String> sections() {
         request.client.collected().require(HEAP_BYTES);
-        var clients = request.services.clients();
-        section("Server", server());
-        section(
-                "Clients",
-                Map.of(
-                        "connected_clients",
-                        clients.count(),
-                        "maxclients",
-                        clients.limit(),
-                        "blocked_clients",
-                        clients.all().stream()
-                                .filter(client -> client.blockedBy() != null)
-                                .count(),
-                        "tracking_clients",
-                        clients.all().stream()
-                                .filter(client -> client.tracker() != null)
-                                .count(),
-                        "total_blocking_keys",
-                        blockingKeys(waiter -> true),
-                        "total_blocking_keys_on_nokey",
-                        blockingKeys(waiter -> waiter.request.command.name().equals("xreadgroup"))));
+        section("Server", this::server);
+        section("Clients", this::clients);
         if (request.client.isOnSentinelPort) {
-            section("CPU", ProcessInfo.cpu());
-            section("Sentinel", Sentinel.info(request));
+            section("CPU", ProcessInfo::cpu);
+            section("Sentinel", () -> Sentinel.info(request));
             return CompletableFuture.completedFuture(finish());
         }
-        section("Memory", memory());
-        section("Persistence", Map.of("loading", request.services.isLoading() ? 1 : 0, "aof_enabled", 1));
-        section("Stats", stats());
+        section("Memory", this::memory);
+        section("Persistence", () -> Map.of("loading", request.services.isLoading() ? 1 : 0, "aof_enabled", 1));
+        section("Stats", this::stats);
         var replication = request.replication();
-        section("Replication", replication.info(request.services.node().self()));
-        section("CPU", ProcessInfo.cpu());
-        section("Modules", Modules.info());
-        section("Commandstats", request.services.statistics().commands());
-        section("Errorstats", request.services.statistics().errors());
-        section("Cluster", Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
+        section("Replication", () -> replication.info(request.services.node().self()));
+        section("CPU", ProcessInfo::cpu);
+        if (isWanted("Modules")) {
+            append("Modules", Modules.info());
+        }
+        section("Commandstats", request.services.statistics()::commands);
+        section("Errorstats", request.services.statistics()::errors);
+        section("Cluster", () -> Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
         return keyspace().thenApply(lines -> {
-            section("Keyspace", lines);
+            section("Keyspace", () -> lines);
             return finish();
         });
     }
@@ -98,11 +85,32 @@ final class ServerInfo {
         return text.toString();
     }
 
-    private long blockingKeys(Predicate<Waiter> filter) {
-        return request.services.clients().all().stream()
-                .map(Client::blockedBy)
-                .filter(waiter -> waiter != null && filter.test(waiter))
-                .flatMap(waiter -> waiter.blocking.keys().stream()
+    private Map<String, ?> clients() {
+        var clients = request.services.clients();
+        var waiters = new ArrayList<Waiter>();
+        int tracking = 0;
+        for (var client : clients.all()) {
+            var waiter = client.blockedBy();
+            if (waiter != null) {
+                waiters.add(waiter);
+            }
+            tracking += client.tracker() != null ? 1 : 0;
+        }
+        var lines = new LinkedHashMap<String, Object>();
+        lines.put("connected_clients", clients.count());
+        lines.put("maxclients", clients.limit());
+        lines.put("blocked_clients", waiters.size());
+        lines.put("tracking_clients", tracking);
+        lines.put("total_blocking_keys", blockingKeys(waiters.stream()));
+        lines.put(
+                "total_blocking_keys_on_nokey",
+                blockingKeys(waiters.stream()
+                        .filter(waiter -> waiter.request.command.name().equals("xreadgroup"))));
+        return lines;
+    }
+
+    private static long blockingKeys(Stream<Waiter> waiters) {
+        return waiters.flatMap(waiter -> waiter.blocking.keys().stream()
                         .map(key -> Map.entry(waiter.request.table().name(), key)))
                 .distinct()
                 .count();
@@ -155,9 +163,11 @@ final class ServerInfo {
         if (!isWanted("Keyspace")) {
             return all;
         }
+        // A client that asks for this section by name, or has written, is likely to look at the numbers.
+        boolean mustBeCurrent = request.client.takeMayHaveWritten() || wanted.contains("KEYSPACE");
         for (var table : Databases.all(request, Role.READ_ONLY)) {
             String name = "db" + NumberedDatabases.numberOf(table.name());
-            all = all.thenCombine(keysOf(request.in(table), name), (lines, line) -> {
+            all = all.thenCombine(keysOf(request.in(table), name, mustBeCurrent), (lines, line) -> {
                 lines.putAll(line);
                 return lines;
             });
@@ -165,14 +175,17 @@ final class ServerInfo {
         return all;
     }
 
-    /**
-     * Builds a database's line of the Keyspace section, or no line if the database is empty. It asks the primaries for
-     * the counts, and falls back to any replicas.
-     */
-    private static CompletionStage<Map<String, String>> keysOf(Request inTable, String name) {
+    /** Asks the primaries for the counts, and falls back to any replicas. */
+    private static CompletionStage<Estimate> count(Request inTable) {
         return ScanCommands.count(inTable, ReadLevel.STRONG, System.nanoTime() + PRIMARY_TIMEOUT.toNanos())
                 .exceptionallyCompose(
-                        unavailable -> ScanCommands.count(inTable, ReadLevel.EVENTUAL, inTable.services.deadline()))
+                        unavailable -> ScanCommands.count(inTable, ReadLevel.EVENTUAL, inTable.services.deadline()));
+    }
+
+    /** Builds a database's line of the Keyspace section, or no line if the database is empty. */
+    private CompletionStage<Map<String, String>> keysOf(Request inTable, String name, boolean mustBeCurrent) {
+        return keyCounts
+                .get(inTable.table().id(0), mustBeCurrent, () -> count(inTable))
                 .handle((total, failure) -> {
                     if (failure != null) {
                         return Map.of(
@@ -190,14 +203,13 @@ final class ServerInfo {
                 || wanted.stream().anyMatch(ALL::contains);
     }
 
-    private void section(String name, Map<String, ?> lines) {
-        section(name, lines.entrySet());
+    private void section(String name, Supplier<Map<String, ?>> lines) {
+        if (isWanted(name)) {
+            append(name, lines.get().entrySet());
+        }
     }
 
-    private void section(String name, Collection<? extends Map.Entry<String, ?>> lines) {
-        if (!isWanted(name)) {
-            return;
-        }
+    private void append(String name, Collection<? extends Map.Entry<String, ?>> lines) {
         if (text.length() > 0) {
             text.append("\r\n");
         }

@@ -118,7 +118,8 @@ public final class RedisServer {
                 new KeyspaceNotifications(feeds, tasks, subscriptions),
                 new Tracking(feeds, tasks, node.admission().memory().limit()),
                 new Monitors(),
-                new Statistics(node.metrics().replicas()));
+                new Statistics(node.metrics().replicas()),
+                sentinel);
         var sentinelServices = services.forSentinelPort();
         ClusterListener.start(services, sentinelServices.subscriptions(), tasks);
         system.scheduler()

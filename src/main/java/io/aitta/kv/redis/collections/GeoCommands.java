@@ -46,7 +46,7 @@ public final class GeoCommands {
         }
         var entries = new ArrayList<Entry>();
         for (int i = first; i < call.size(); i += 3) {
-            entries.add(new Entry(call.newValue(i + 2), point(call, i).score()));
+            entries.add(new Entry(call.newMember(i + 2), point(call, i).score()));
         }
         return SortedSetCommands.add(call, options, entries);
     }

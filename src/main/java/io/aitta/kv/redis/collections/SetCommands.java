@@ -94,7 +94,7 @@ public final class SetCommands {
     }
 
     private static Action add(Invocation call) {
-        return change(call, call.newValuesFrom(2), SetValue::add, KeyspaceEvent.SADD);
+        return change(call, call.newMembersFrom(2), SetValue::add, KeyspaceEvent.SADD);
     }
 
     private static Action remove(Invocation call) {

@@ -119,7 +119,7 @@ public final class SortedSetCommands {
             check(call.size() - first);
             for (int i = first; i < call.size(); i += 2) {
                 entries.add(new Entry(
-                        call.newValue(i + 1), Numbers.score(call.bytes(i), "ERR value is not a valid float")));
+                        call.newMember(i + 1), Numbers.score(call.bytes(i), "ERR value is not a valid float")));
             }
         }
 

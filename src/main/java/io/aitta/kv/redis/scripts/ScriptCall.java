@@ -165,7 +165,9 @@ public final class ScriptCall {
     /** @throws RedisException if the script may not send this command */
     RedisReply execute(RedisCommand command, KeySpace keys, Runnable checkLimits) {
         String name = command.getArguments(0).toStringUtf8();
-        if (NOT_ALLOWED.contains(name)) {
+        if (name.equals("select") && call.hasEdgeCases()) {
+            return select(requireArity(new Arguments(name, command.getArgumentsList()), 2));
+        } else if (NOT_ALLOWED.contains(name)) {
             throw new RedisException("ERR This Redis command is not allowed from script");
         }
         var arguments = new Arguments(name, command.getArgumentsList());
@@ -185,7 +187,9 @@ public final class ScriptCall {
         } else if (!isPermitted(definition)) {
             throw new RedisException(
                     "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
-        } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
+        } else if (name.startsWith("xread")
+                && !call.hasEdgeCases()
+                && definition.blocking(arguments).isPresent()) {
             throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
         }
         if (!definition.isRead() && keys.isReadOnly()) {
@@ -203,6 +207,20 @@ public final class ScriptCall {
         }
         noteUndeclared(definition, arguments, keys.undeclared());
         return definition.runNested(command, call.table(), keys);
+    }
+
+    /**
+     * Accepts only the table in which the script runs. Any other table aborts the script, because a script that caught the
+     * error would continue in the wrong database.
+     */
+    private RedisReply select(Arguments arguments) {
+        String table = call.table().getName();
+        if (!arguments.text(1).equals(table)
+                && !(call.table().getIsDefault() && arguments.text(1).equals("0"))) {
+            throw RedisException.limit("a script can SELECT only the database in which it runs, because each database"
+                    + " is a separate table; send SELECT before the script");
+        }
+        return Replies.OK;
     }
 
     private void noteUndeclared(DataCommand definition, Arguments arguments, UsedKeys undeclared) {

@@ -178,8 +178,9 @@ final class StreamRead {
 
     private RedisReply readAsGroup(Invocation call, KeySpace keys) throws Rejected {
         var name = Streams.newName(call, group + 1);
-        // Check that the later streams have the group too, so that the command fails before its first write.
-        for (int i = 1; i < streams.size(); i++) {
+        // Check all of several streams, in order, so that the command fails before its first write, with the first
+        // error.
+        for (int i = 0; streams.size() > 1 && i < streams.size(); i++) {
             groupOf(call, Streams.open(call, keys, firstKey + i), i);
         }
         var reply = Replies.of(RedisReply.Kind.NESTED_MAP);

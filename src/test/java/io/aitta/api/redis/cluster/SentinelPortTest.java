@@ -39,7 +39,7 @@ class SentinelPortTest {
                 topology("n1"),
                 PortSecurity.NONE,
                 new RedisSettings(true, 0, 10, OptionalInt.of(externalRedis), false, false),
-                new SentinelSettings(OptionalInt.of(0), OptionalInt.of(externalSentinel.getPort())),
+                new SentinelSettings(OptionalInt.of(0), OptionalInt.of(externalSentinel.getPort()), false),
                 Duration.ofMinutes(2));
     }
 
@@ -85,6 +85,41 @@ class SentinelPortTest {
                 .doesNotContain("role");
         assertThat(sentinel.call("ROLE")).isEqualTo(List.of("sentinel", List.of("default", "mymaster")));
         assertThat(redis.call("INFO", "server")).asString().contains("redis_mode:standalone");
+    }
+
+    @Test
+    void anAnonymousClientIsToldOfExactlyOneMaster() {
+        assertThat(masterNames(sentinel)).containsExactly("mymaster");
+        assertThat(masterNames(redis)).containsExactly("mymaster");
+        assertThat(sentinel.call("SENTINEL", "get-master-addr-by-name", "default"))
+                .asList()
+                .hasSize(2);
+    }
+
+    @Test
+    void aClientThatNamesItselfOrItsLibraryIsToldOfAllMasters() {
+        sentinel.call("CLIENT", "SETINFO", "LIB-NAME", "redis-py");
+        redis.call("CLIENT", "SETNAME", "worker");
+        assertThat(masterNames(sentinel)).containsExactly("default", "mymaster");
+        assertThat(masterNames(redis)).containsExactly("default", "mymaster");
+    }
+
+    @Test
+    void aSettingListsAllMastersForAnonymousClients() throws Exception {
+        try (var node = new OpenRedisServer(
+                        topology("n1"),
+                        PortSecurity.NONE,
+                        new RedisSettings(true, 0, 10, OptionalInt.empty(), false, false),
+                        new SentinelSettings(OptionalInt.of(0), OptionalInt.empty(), true),
+                        Duration.ofMinutes(2));
+                var client = node.sentinelClient()) {
+            assertThat(masterNames(client)).containsExactly("default", "mymaster");
+        }
+    }
+
+    private static List<String> masterNames(RespClient client) {
+        return ((List<?>) client.call("SENTINEL", "MASTERS"))
+                .stream().map(master -> (String) ((List<?>) master).get(1)).toList();
     }
 
     @Test

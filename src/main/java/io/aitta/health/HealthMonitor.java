@@ -70,6 +70,9 @@ public final class HealthMonitor implements ClusterHealth {
 
     private record View(List<Member> members, Evidence evidence, Map<NodeId, Verdict> verdicts) {}
 
+    /** Gets the changes of the nodes' health. */
+    private final Logger changes;
+
     private final NodeId self;
     private final long process;
     private final Disks disks;
@@ -133,6 +136,13 @@ public final class HealthMonitor implements ClusterHealth {
      * @param nanos a monotonic clock
      */
     public HealthMonitor(NodeId self, long process, Disks disks, Consumer<String> reconnect, LongSupplier nanos) {
+        this(self, process, disks, reconnect, nanos, log);
+    }
+
+    /** @param changes gets the changes of the nodes' health, instead of the log */
+    public HealthMonitor(
+            NodeId self, long process, Disks disks, Consumer<String> reconnect, LongSupplier nanos, Logger changes) {
+        this.changes = changes;
         this.self = self;
         this.process = process;
         this.disks = disks;
@@ -466,12 +476,12 @@ public final class HealthMonitor implements ClusterHealth {
             if (!before.fault().equals(after.fault()) && !isStopping(self)) {
                 after.fault()
                         .ifPresentOrElse(
-                                fault -> log.warn(
+                                fault -> changes.warn(
                                         "This node is unhealthy and transfers its primaries: {}", fault.message()),
-                                () -> log.info("This node is healthy again"));
+                                () -> changes.info("This node is healthy again"));
             }
         } else if (before.isConnected() != after.isConnected()) {
-            log.info(after.isConnected() ? "Node {} is connected" : "Node {} is disconnected", node);
+            changes.info(after.isConnected() ? "Node {} is connected" : "Node {} is disconnected", node);
         }
     }
 

@@ -265,7 +265,7 @@ public final class AittaNode implements AutoCloseable {
 
     /**
      * The settings of a node. By default it bootstraps its own cluster, listens on free ports of 127.0.0.1, and keeps
-     * its data in a temporary directory that {@link #close()} deletes. Not thread-safe.
+     * its data in a temporary directory that {@link #close()} deletes. It does not warm up ({@code aitta.node.warm-up}). Not thread-safe.
      */
     public static final class Builder {
         private static final String DATA_DIR = "aitta.node.data-dir";
@@ -274,6 +274,8 @@ public final class AittaNode implements AutoCloseable {
 
         private Builder() {
             Ports.FREE.asSettings().forEach(this::set);
+            // The CPU time of the JVM belongs to the application.
+            set("aitta.node.warm-up", "0 s");
         }
 
         /** Keeps the data in this directory, which is created if necessary and outlives the node. */

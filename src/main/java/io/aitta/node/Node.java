@@ -10,7 +10,6 @@ import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.Settings;
 import io.aitta.internals.LibraryVersions;
-import io.aitta.kv.EvaluatorWarmUp;
 import io.aitta.node.Lifecycle.End;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.partition.replica.ClusterFacts;
@@ -58,7 +57,7 @@ final class Node implements AutoCloseable {
         new Reporting(base, link, disk, data, frontend, lostFiles).start();
         orchestrator.complete(ControlPlane.start(base, link, disk.monitor(), data, frontend));
         lostFiles.ifPresent(recovery -> recovery.start(link));
-        warmUpInACluster(link);
+        WarmUp.schedule(base, link, disk, frontend.health());
         logAddresses(base, link, frontend.ports());
     }
 
@@ -164,16 +163,6 @@ final class Node implements AutoCloseable {
         long lastBackupMillis =
                 topology.lastBackup().map(backup -> backup.getStartedMillis()).orElse(before.lastBackupMillis());
         return new ClusterFacts(KeyspaceEvents.tablesAnnouncingExpired(topology), lastBackupMillis);
-    }
-
-    /**
-     * Loads the evaluator's classes as soon as the cluster has a second node. From then on, this node may take over a
-     * busy primary without ever having evaluated a write.
-     */
-    private static void warmUpInACluster(ClusterLink link) {
-        link.view()
-                .first(topology -> topology.nodes().size() > 1)
-                .thenRunAsync(EvaluatorWarmUp::run, link.system().dispatchers().lookup(DispatcherSelector.blocking()));
     }
 
     private static void logAddresses(NodeBase base, ClusterLink link, Ports ports) {

@@ -20,6 +20,7 @@ import io.aitta.security.Security;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.topology.Topology;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.Optional;
@@ -46,7 +47,8 @@ record NodeBase(
             ReplicaSettings replica,
             DataPlaneOptions dataPlane,
             HealthSettings health,
-            MetricsSettings metrics) {
+            MetricsSettings metrics,
+            Duration warmUp) {
         static Sections read(Settings settings) {
             var replica = ReplicaSettings.read(settings);
             return new Sections(
@@ -54,7 +56,8 @@ record NodeBase(
                     replica,
                     DataPlaneOptions.read(settings, replica),
                     HealthSettings.read(settings),
-                    MetricsSettings.read(settings));
+                    MetricsSettings.read(settings),
+                    settings.section("aitta.node").duration("warm-up", Duration.ZERO, Duration.ofHours(1)));
         }
     }
 

@@ -100,8 +100,13 @@ final class NodeSystem {
      * TCP. So reads waiting for the disk delay neither the heartbeats between nodes nor the HTTP port.
      */
     static ActorSystem<Void> startForClients(Config config) {
+        return startLocal("clients", config);
+    }
+
+    /** Starts an actor system with the settings of {@link #startForClients}, and with this suffix in its name. */
+    static ActorSystem<Void> startLocal(String suffix, Config config) {
         var own = config.getConfig("aitta.client-system").withFallback(config);
-        return Adapter.toTyped(org.apache.pekko.actor.ActorSystem.create(NAME + "-clients", own));
+        return Adapter.toTyped(org.apache.pekko.actor.ActorSystem.create(NAME + "-" + suffix, own));
     }
 
     /**

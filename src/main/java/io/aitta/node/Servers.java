@@ -36,6 +36,7 @@ import io.aitta.partition.watch.ChangeTails;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.Loads;
 import io.aitta.security.BindAddressValidator;
+import io.aitta.security.PortSecurity;
 import io.aitta.security.Security;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -71,6 +72,9 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
             Metrics metrics,
             HealthChecks health) {}
 
+    /** @param redis absent if the node has no Redis port */
+    record DataPorts(GrpcServer grpc, Optional<RedisServer> redis) {}
+
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
     /**
@@ -80,6 +84,18 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
      * @throws ConfigException if a port cannot be opened
      */
     static Servers open(Settings settings, Security security, Backend node, Lifecycle lifecycle) {
+        var clients = supervised(NodeSystem.startForClients(settings.config()), node.system(), lifecycle);
+        var ports = openDataPorts(settings, security.protection(), node, clients);
+        return new Servers(ports.grpc(), ports.redis(), openHttp(settings, security, node, ports.grpc(), lifecycle));
+    }
+
+    /**
+     * Opens the gRPC and Redis ports.
+     *
+     * @param clients the actor system that serves their connections
+     */
+    static DataPorts openDataPorts(
+            Settings settings, PortSecurity protection, Backend node, ActorSystem<Void> clients) {
         var system = node.system();
         var data = node.data();
         var router = data.router();
@@ -89,14 +105,13 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
         var logLevels = new LogLevels();
         var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         var changes = new ChangeTails(router, node.placements(), bulk, node.heap());
-        var clients = supervised(NodeSystem.startForClients(settings.config()), system, lifecycle);
         PekkoHttpClasses.initialize();
         var grpc = await(GrpcServer.open(
                 clients,
                 settings.node().bind(),
                 settings.grpc(),
                 node.admission(),
-                security.protection(),
+                protection,
                 new GrpcServer.Services(
                         router,
                         changes,
@@ -124,10 +139,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 node.health()::isStarting,
                 settings.grpc().defaultDeadline(),
                 settings.grpc().idleTimeout());
-        return new Servers(
-                grpc,
-                openRedis(settings, security, clients, forRedis),
-                openHttp(settings, security, node, grpc, lifecycle));
+        return new DataPorts(grpc, openRedis(settings, protection, clients, forRedis));
     }
 
     /** All ports of the node: the ports of these servers, and the two given ports for other nodes. */
@@ -154,11 +166,11 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
     }
 
     private static Optional<RedisServer> openRedis(
-            Settings settings, Security security, ActorSystem<Void> clients, NodeServices node) {
+            Settings settings, PortSecurity protection, ActorSystem<Void> clients, NodeServices node) {
         return Optional.of(settings.redis())
                 .filter(RedisSettings::enabled)
                 .map(redis -> await(RedisServer.open(
-                        clients, settings.node().bind(), redis, settings.sentinel(), security.protection(), node)));
+                        clients, settings.node().bind(), redis, settings.sentinel(), protection, node)));
     }
 
     private static HttpServer openHttp(

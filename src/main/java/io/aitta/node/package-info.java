@@ -17,6 +17,7 @@
  *   <li>In which order a node stops: {@code GracefulStop}.
  *   <li>What a node does when it joins, or returns with a new data directory: {@code JoinListener}, {@code Rejoin}.
  *   <li>Which services the ports for clients offer: {@code Servers}.
+ *   <li>When a node warms up, and with which requests: {@code WarmUp}, {@code WarmUpRedisClient}, {@code WarmUpGrpcClient}.
  *   <li>Whether a node is ready: {@code NodeProbes}.
  *   <li>What a node does when another program deletes its files: {@code LostFileRecovery}.
  *   <li>Whether a node with corrupt data may discard it: {@code RebuildCheck}, {@code CorruptionRecovery}.

@@ -35,6 +35,11 @@ public final class TopologyView {
         this.remembered = remembered;
     }
 
+    /** A view of a topology that never changes. */
+    public static TopologyView fixed(Topology topology) {
+        return new TopologyView(topology, topology.clusterId());
+    }
+
     /** Starts with the copy on disk if it is of this cluster, and then follows the orchestrator's topologies. */
     public static TopologyView start(ActorSystem<?> system, ClusterFile clusterFile) {
         String remembered =

@@ -1,5 +1,6 @@
 package io.aitta.security;
 
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -12,6 +13,13 @@ public record PortSecurity(Authorizer access, AuditLog audit, Optional<Tls> tls,
     /** No protection, for a port that only this machine can reach. */
     public static final PortSecurity NONE =
             new PortSecurity(Authorizer.OPEN, new AuditLog(), Optional.empty(), Quotas.none());
+
+    /** For a port that only this machine can reach, and that only the holder of the token may use. */
+    public static PortSecurity ofToken(String token) {
+        String line = TokenFile.line("owner", token, TokenFile.grants("admin"));
+        var access = new TokenAuthorizer(TokenFile.parse(List.of(line), "the port's token"));
+        return new PortSecurity(access, new AuditLog(), Optional.empty(), Quotas.none());
+    }
 
     /** Whether authentication is disabled because no tokens are configured. */
     public boolean isOpen() {

@@ -169,9 +169,19 @@ public class TestNode {
         all.put("aitta.node.data-dir", dataDir.toString());
         all.put("aitta.node.host", host);
         all.put("aitta.node.seeds", String.join(",", seeds));
-        launcher = () ->
-                jvmOptions.isPresent() ? new ForkedRun(jvmOptions.get(), all, logFile) : new InProcessRun(all, logFile);
+        launcher = () -> {
+            var used = new HashMap<>(defaultSettings());
+            used.putAll(all);
+            return jvmOptions.isPresent()
+                    ? new ForkedRun(jvmOptions.get(), used, logFile)
+                    : new InProcessRun(used, logFile);
+        };
         start();
+    }
+
+    /** The settings of each start, unless a test overrides them. A warm-up would take the CPU time from the tests. */
+    protected Map<String, String> defaultSettings() {
+        return Map.of("aitta.node.warm-up", "0s");
     }
 
     /**

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -49,6 +50,12 @@ final class ClusterNode extends TestNode {
                 ? jvmOptions.or(() -> Cluster.Plan.forked(1).jvm())
                 : jvmOptions;
         start(jvm.map(this::withClassPath), seeds, all);
+    }
+
+    /** An earlier release rejects the settings that it does not know. */
+    @Override
+    protected Map<String, String> defaultSettings() {
+        return previousJar.isPresent() ? Map.of() : super.defaultSettings();
     }
 
     private boolean runsAnotherRelease() {

@@ -34,7 +34,7 @@ import redis.clients.jedis.util.SafeEncoder;
             "An open loop sends GET and SET at a steady rate: to a quiet cluster, and during a full backup, an index build, a "
                     + "compaction, mass expiry, the first minute of a new primary, and a replica's move. The warm-up is "
                     + "--warm-up for each node. The quiet period is twice --duration, and that of a new primary six times. "
-                    + "Needs Linux, and takes about eight minutes.%n"
+                    + "Needs Linux, and takes about twelve minutes.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a step failed, 2 for a wrong option.")
 final class RoutineTrial implements Callable<Integer> {
@@ -92,10 +92,14 @@ final class RoutineTrial implements Callable<Integer> {
                         "busy cores",
                         "generator's p99"));
         String javaOptions = TableCluster.javaOptions("");
-        try (var started = new RecoveryCluster(
-                options.servers(NODES + 1, "routine"), options.launcher, javaOptions, null, STEP_TIMEOUT)) {
+        var servers = options.servers(NODES + 1, "routine");
+        try (var started = new RecoveryCluster(servers, options.launcher, javaOptions, null, STEP_TIMEOUT)) {
             cluster = started;
+            servers.setNodesWarmUp(true);
             cluster.bootstrap();
+            servers.awaitWarmUps(NODES);
+            // The fourth node's warm-up would take the cores during the move.
+            servers.setNodesWarmUp(false);
             runSteps();
         }
         String conditions = Report.format(

@@ -7,6 +7,7 @@ import io.aitta.cli.node.LocalCluster;
 import io.aitta.cli.node.NodePlan;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
@@ -48,6 +49,9 @@ final class Servers implements AutoCloseable {
     private final Thread hook = new Thread(this::stop);
     private final Path data;
     private final Path log;
+
+    /** Off by default, because a warm-up in the background would count as the CPU time of the measured requests. */
+    private boolean nodesWarmUp;
     private List<String> commandPrefix = List.of();
 
     /** @param log receives the output of the processes, and is kept */
@@ -188,9 +192,28 @@ final class Servers implements AutoCloseable {
         for (String use : PORTS) {
             builder.command().add("--" + use + "-port=" + port(node, use));
         }
+        if (!nodesWarmUp) {
+            builder.command().add("-Daitta.node.warm-up=0s");
+        }
         builder.environment().put("JAVA_HOME", jdk.toString());
         builder.environment().put("AITTA_JAVA_OPTS", javaOptions);
         return builder;
+    }
+
+    /** Applies to the nodes of Aitta that start from now on. */
+    void setNodesWarmUp(boolean nodesWarmUp) {
+        this.nodesWarmUp = nodesWarmUp;
+    }
+
+    /** Waits until this many nodes have logged the end of their warm-up, which has a time limit of five minutes. */
+    void awaitWarmUps(int count) {
+        Await.until("the nodes have warmed up; see " + log, Duration.ofMinutes(6), () -> {
+            try (var lines = Files.lines(log)) {
+                return lines.filter(line -> line.contains("The warm-up has ended")).count() >= count;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
     }
 
     void awaitAitta(int node) {

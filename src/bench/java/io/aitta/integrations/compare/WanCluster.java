@@ -65,6 +65,7 @@ final class WanCluster implements AutoCloseable {
                     "--data-dir=" + servers.directory(node),
                     "--host=" + address(node),
                     "--seeds=" + seeds,
+                    "-Daitta.node.warm-up=0s",
                     "-Daitta.metrics.sample=1s");
             command.environment().put("AITTA_JAVA_OPTS", javaOptions);
             processes.put(node, servers.start(command));

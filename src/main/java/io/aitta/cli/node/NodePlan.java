@@ -70,6 +70,8 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
         arguments.addAll(List.of("--host", HOST, "--seeds", seeds));
         // A quickstart may be restarted on different ports. This is safe because the seeds list all of its nodes.
         arguments.add("--relocated");
+        // Several nodes that warm up would keep a laptop busy for a minute.
+        arguments.addAll(List.of("-D", "aitta.node.warm-up=0s"));
         for (Port port : Port.values()) {
             arguments.addAll(List.of("--" + port.use.toLowerCase(Locale.ROOT) + "-port", Integer.toString(port(port))));
         }

@@ -21,6 +21,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.slf4j.event.Level;
 
 /**
  * Takes a {@link ReplicaLog} from its replayed binlog to a started {@link RaftNode}. If the binlog and the store
@@ -131,8 +132,11 @@ final class LogStartup {
             store.flush();
         }
         context.getSelf().tell(new EnterGroup(bootstrapOrJoin()));
+        // An actor's own logger ignores pekko.loglevel, by which a node's warm-up silences its scratch replicas.
+        boolean isLogged = context.getSystem().classicSystem().log().isInfoEnabled();
         context.getLog()
-                .info(
+                .atLevel(isLogged ? Level.INFO : Level.DEBUG)
+                .log(
                         "Replica {} begins in term {} with a log {}..{}, applied up to {}",
                         id,
                         durable.term(),

@@ -51,6 +51,11 @@ public record NodeResources(
         RoleLog roleLog,
         ReplicaCounters counters) {
     public static NodeResources create(NodeClock clock, HeapBudget heap, ColdReads coldReads, Corruption corruption) {
+        return create(clock, heap, coldReads, corruption, new RoleLog());
+    }
+
+    public static NodeResources create(
+            NodeClock clock, HeapBudget heap, ColdReads coldReads, Corruption corruption, RoleLog roleLog) {
         long largeWriteBytes = heap.limitBytes(HeapShare.LARGE_WRITES);
         var writeMemory = new WorkMemory(largeWriteBytes);
         heap.measure(HeapShare.LARGE_WRITES, largeWriteBytes, writeMemory::usedBytes);
@@ -79,7 +84,7 @@ public record NodeResources(
                 new SharedFlush(),
                 new CatchUpBudget(),
                 new ElectionQueue(),
-                new RoleLog(),
+                roleLog,
                 new ReplicaCounters());
     }
 }

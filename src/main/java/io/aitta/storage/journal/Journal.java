@@ -81,6 +81,14 @@ public final class Journal implements AutoCloseable {
         return open(JournalSettings.from(config), metrics, corruption, Segment.Disk.REAL, UnaryOperator.identity());
     }
 
+    /**
+     * Like {@link #open}, for a journal that is never opened again. Its segments are not fsynced, so that they do not delay the
+     * fsyncs of a real journal on the same disk.
+     */
+    public static Journal openScratch(Config config, JournalMetrics metrics, Corruption corruption) {
+        return open(JournalSettings.from(config), metrics, corruption, Segment.Disk.SCRATCH, UnaryOperator.identity());
+    }
+
     /** Tests inject faults through the last two arguments. */
     static Journal open(
             JournalSettings settings,

@@ -49,7 +49,24 @@ final class Segment implements Closeable {
     interface Disk {
         Disk REAL = FileChannel::open;
 
+        /** See {@link Journal#openScratch}. */
+        Disk SCRATCH = new Disk() {
+            @Override
+            public FileChannel open(Path path, OpenOption... options) throws IOException {
+                return FileChannel.open(path, options);
+            }
+
+            @Override
+            public boolean syncsFrames() {
+                return false;
+            }
+        };
+
         FileChannel open(Path path, OpenOption... options) throws IOException;
+
+        default boolean syncsFrames() {
+            return true;
+        }
     }
 
     final long number;
@@ -255,7 +272,9 @@ final class Segment implements Closeable {
     }
 
     void sync() throws IOException {
-        openFile().force(false);
+        if (disk.syncsFrames()) {
+            openFile().force(false);
+        }
     }
 
     static void write(FileChannel file, ByteBuffer bytes, int offset) throws IOException {

@@ -71,7 +71,8 @@ public final class RoleLog {
         this(log::info);
     }
 
-    RoleLog(Consumer<String> out) {
+    /** @param out gets the lines, instead of the log */
+    public RoleLog(Consumer<String> out) {
         this.out = out;
     }
 

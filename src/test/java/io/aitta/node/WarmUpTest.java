@@ -1,0 +1,68 @@
+package io.aitta.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.api.http.HealthChecks;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The warm-up without a node. {@code WarmUpIT} has it in the nodes of a cluster. */
+@Tag("slow")
+@Timeout(120)
+class WarmUpTest {
+    private static final Duration LONG = Duration.ofMinutes(5);
+
+    private final HealthChecks health = new HealthChecks();
+
+    @TempDir
+    Path dir;
+
+    @BeforeEach
+    void markTheNodeAsStarted() {
+        health.startedUnless(Optional::empty);
+    }
+
+    @AfterEach
+    void noFileIsLeft() {
+        assertThat(dir).isEmptyDirectory();
+    }
+
+    /** In so many passes, each client reconnects, and each kind of request is all but certain to occur. */
+    @Test
+    void everyRequestSucceedsOnPortsThatRequireAToken() throws IOException {
+        var host = new WarmUp.Host(() -> true, () -> false, () -> false, true, true, health);
+
+        assertThat(warmUp(host, LONG, 250).run()).isEqualTo(250);
+    }
+
+    @Test
+    void whileClientsAreDelayedNothingIsSentUntilTheTimeLimit() throws IOException {
+        var host = new WarmUp.Host(() -> true, () -> false, () -> true, false, true, health);
+
+        assertThat(warmUp(host, Duration.ofSeconds(1), 1).run()).isZero();
+    }
+
+    @Test
+    void aStopInTheMiddleOfTheStartEndsTheWarmUp() throws IOException {
+        var checks = new AtomicInteger();
+        BooleanSupplier isStopping = () -> checks.incrementAndGet() > 4;
+        var host = new WarmUp.Host(() -> true, isStopping, () -> false, false, false, health);
+
+        assertThat(warmUp(host, LONG, 1).run()).isZero();
+        assertThat(checks).hasValue(5);
+    }
+
+    private WarmUp warmUp(WarmUp.Host host, Duration limit, int passes) {
+        return new WarmUp(host, dir.resolve(WarmUp.DIRECTORY), limit, passes);
+    }
+}

@@ -101,7 +101,8 @@ final class ScratchNode {
         var corruption = new Corruption();
         metrics = new Metrics(sections.metrics(), Tracing.off(), id.value());
         opened.register(metrics::close);
-        var journalDir = ConfigValueFactory.fromAnyRef(directory.resolve("journal").toString());
+        var journalDir =
+                ConfigValueFactory.fromAnyRef(directory.resolve("journal").toString());
         var config = settings.config().withValue("aitta.journal.dir", journalDir);
         journal = Journal.openScratch(config, metrics.journal(), corruption);
         opened.register(journal::close);
@@ -265,7 +266,8 @@ final class ScratchNode {
         @Override
         public void onSpaceChecked(Consumer<DiskSpace> listener) {
             Runnable check = () -> listener.accept(DiskSpace.ENOUGH);
-            system.scheduler().scheduleWithFixedDelay(Duration.ZERO, Duration.ofSeconds(1), check, system.executionContext());
+            system.scheduler()
+                    .scheduleWithFixedDelay(Duration.ZERO, Duration.ofSeconds(1), check, system.executionContext());
         }
     }
 }

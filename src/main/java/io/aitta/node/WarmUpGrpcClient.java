@@ -76,7 +76,11 @@ final class WarmUpGrpcClient implements WarmUp.Client {
                 .build()
                 .toByteArray();
         var message = ByteBuffer.allocate(MESSAGE_PREFIX_BYTES + request.length);
-        open.writeFrame(DATA, 0, STREAM, message.put((byte) 0).putInt(request.length).put(request).array());
+        open.writeFrame(
+                DATA,
+                0,
+                STREAM,
+                message.put((byte) 0).putInt(request.length).put(request).array());
         open.out().flush();
     }
 
@@ -85,7 +89,8 @@ final class WarmUpGrpcClient implements WarmUp.Client {
         var key = ByteString.copyFromUtf8("key:" + random.nextInt(WarmUpRedisClient.KEYS));
         var call = PipelineCall.newBuilder().setTimeoutMillis(WarmUpRedisClient.TIMEOUT_MILLIS);
         return random.nextBoolean()
-                ? call.setGet(GetRequest.newBuilder().setTable(ScratchCluster.TABLE).setKey(key))
+                ? call.setGet(
+                        GetRequest.newBuilder().setTable(ScratchCluster.TABLE).setKey(key))
                 : call.setSet(SetRequest.newBuilder()
                         .setTable(ScratchCluster.TABLE)
                         .setKey(key)
@@ -131,13 +136,17 @@ final class WarmUpGrpcClient implements WarmUp.Client {
         while (true) {
             var message = ByteString.EMPTY;
             while (message.size() < MESSAGE_PREFIX_BYTES
-                    || message.size() < MESSAGE_PREFIX_BYTES + message.asReadOnlyByteBuffer().getInt(1)) {
+                    || message.size()
+                            < MESSAGE_PREFIX_BYTES
+                                    + message.asReadOnlyByteBuffer().getInt(1)) {
                 message = message.concat(readData(open));
             }
-            var results = PipelineResponse.parseFrom(message.substring(MESSAGE_PREFIX_BYTES)).getResultsList();
+            var results = PipelineResponse.parseFrom(message.substring(MESSAGE_PREFIX_BYTES))
+                    .getResultsList();
             if (!results.isEmpty()) {
                 if (results.get(0).hasError()) {
-                    throw new IOException("a gRPC call has failed: " + results.get(0).getError().getMessage());
+                    throw new IOException("a gRPC call has failed: "
+                            + results.get(0).getError().getMessage());
                 }
                 return;
             }

@@ -36,7 +36,8 @@ final class WarmUpRedisClient implements WarmUp.Client {
      * Each line is equally likely. A semicolon separates the commands of a pipeline. The placeholders are {@code #} for the
      * number of a key, {@code %} for that of a collection, {@code @} for that of an element, and {@code $} for a value.
      */
-    private static final List<List<String>> OTHER_REQUESTS = """
+    private static final List<List<String>> OTHER_REQUESTS =
+            """
             SET key:# $ EX 100
             SET key:# $ NX PX 100000
             DEL key:#
@@ -56,11 +57,11 @@ final class WarmUpRedisClient implements WarmUp.Client {
             EVALSHA READING 1 key:# @
             EVALSHA WRITING 1 hash:% field:@
             """
-            .replace("READING", sha(READING_SCRIPT))
-            .replace("WRITING", sha(WRITING_SCRIPT))
-            .lines()
-            .map(line -> List.of(line.split("; ", -1)))
-            .toList();
+                    .replace("READING", sha(READING_SCRIPT))
+                    .replace("WRITING", sha(WRITING_SCRIPT))
+                    .lines()
+                    .map(line -> List.of(line.split("; ", -1)))
+                    .toList();
 
     private record Connection(Socket socket, InputStream in) {}
 

@@ -52,6 +52,7 @@ final class Servers implements AutoCloseable {
 
     /** Off by default, because a warm-up in the background would count as the CPU time of the measured requests. */
     private boolean nodesWarmUp;
+
     private List<String> commandPrefix = List.of();
 
     /** @param log receives the output of the processes, and is kept */
@@ -209,7 +210,9 @@ final class Servers implements AutoCloseable {
     void awaitWarmUps(int count) {
         Await.until("the nodes have warmed up; see " + log, Duration.ofMinutes(6), () -> {
             try (var lines = Files.lines(log)) {
-                return lines.filter(line -> line.contains("The warm-up has ended")).count() >= count;
+                return lines.filter(line -> line.contains("The warm-up has ended"))
+                                .count()
+                        >= count;
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

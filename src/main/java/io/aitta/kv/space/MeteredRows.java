@@ -454,7 +454,8 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         if (bytes > maxBytes) {
             throw new LimitExceeded(
                     ErrorReason.REQUEST_TOO_LARGE,
-                    "the request would change more than " + maxBytes + " bytes (aitta.limits.request-bytes); split it, or raise that limit");
+                    "the request would change more than " + maxBytes
+                            + " bytes (aitta.limits.request-bytes); split it, or raise that limit");
         }
     }
 

@@ -45,7 +45,7 @@ public final class Queries {
      */
     public static boolean needsOnlyValue(GetOperation get) {
         // A get with no field at all reads the empty key, for MGET or EXISTS in a split table.
-        return !get.getKey().isEmpty() || !(get.hasRedis() || get.hasRows() || get.hasSince());
+        return !get.getKey().isEmpty() || !(get.hasRedis() || get.hasRows() || get.hasSince() || get.hasAttempt());
     }
 
     /** Whether a read that {@link #needsOnlyValue} cannot be served from its key's row alone. */

@@ -58,7 +58,8 @@ final class SpanEstimate {
             var stored = Rows.parse(StoredValue.parser(), value);
             if (!Expiry.isExpired(stored, nowMillis)) {
                 keys++;
-                bytes += key.length - RowLayout.PREFIX_BYTES + Chunks.storedBytes(stored);
+                long size = Chunks.isLargeBitmap(stored) ? Chunks.storedBytes(stored) : Chunks.length(stored);
+                bytes += key.length - RowLayout.PREFIX_BYTES + size;
             }
             if (stored.getExpiresAtMillis() > nowMillis) {
                 expiring++;

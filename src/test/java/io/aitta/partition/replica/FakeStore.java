@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.proto.record.v1.RedisRequest;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.DecodedEntry;
@@ -40,12 +41,13 @@ public final class FakeStore implements ReplicaStore {
         return key.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Returns the operations that get these keys. */
+    /** Returns the operations that get these keys. The empty key stands for a command on a collection. */
     public static List<GetOperation> gets(String... keys) {
         return Stream.of(keys)
-                .map(key -> GetOperation.newBuilder()
-                        .setKey(ByteString.copyFromUtf8(key))
-                        .build())
+                .map(key -> key.isEmpty()
+                        ? GetOperation.newBuilder().setRedis(RedisRequest.getDefaultInstance())
+                        : GetOperation.newBuilder().setKey(ByteString.copyFromUtf8(key)))
+                .map(GetOperation.Builder::build)
                 .toList();
     }
 

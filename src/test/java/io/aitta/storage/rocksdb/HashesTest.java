@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.redis.collections.HashCommands;
 import static io.aitta.kv.Commands.command;
 import static io.aitta.kv.Commands.texts;
 import static io.aitta.storage.rocksdb.Writes.apply;
@@ -61,11 +62,16 @@ class HashesTest {
         assertThat(texts(read(command("hmget", "h", "c", "z")))).containsExactly("3", null);
 
         var first = read(command("hkeys", "h").toBuilder().setMaxItems(2).build());
+        assertThat(texts(first)).as("a small hash is one page").containsExactly("a", "b", "c");
+        assertThat(first.hasNext()).isFalse();
+
+        apply(replica, many("h", HashCommands.SMALL_HASH));
+        first = read(command("hkeys", "h").toBuilder().setMaxItems(2).build());
         assertThat(texts(first)).containsExactly("a", "b");
 
         var rest = read(
                 command("hvals", "h").toBuilder().setCursor(first.getNext()).build());
-        assertThat(texts(rest)).containsExactly("3");
+        assertThat(texts(rest)).startsWith("3").hasSize(1 + HashCommands.SMALL_HASH);
         assertThat(rest.hasNext()).isFalse();
     }
 

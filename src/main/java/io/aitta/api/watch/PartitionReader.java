@@ -5,11 +5,15 @@ import static java.util.Objects.requireNonNull;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
+import io.aitta.common.Feature;
 import io.aitta.common.Fingerprint;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.codec.ElementCodec;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.types.Elements;
+import io.aitta.kv.types.ListValue;
 import io.aitta.partition.replica.binlog.ChangeLog.Changed;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ChangesReply;
@@ -26,7 +30,9 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.raft.Term;
+import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
@@ -62,6 +68,9 @@ final class PartitionReader {
 
     /** Whether the client may store a part of a transaction across partitions, because it does not know turns. */
     private final boolean ignoresTurns;
+
+    /** Whether the client would take the rows of a list's index for items. */
+    private final boolean ignoresListRuns;
 
     private final boolean isOfOneKey;
     private final WatchEvents.Form form;
@@ -123,6 +132,7 @@ final class PartitionReader {
                 : new Selection(KeySpan.ofKey(key), SlotRange.ofKey(key.toByteArray()), false);
         this.isOfOneKey = !key.isEmpty();
         this.ignoresTurns = !isOfOneKey && clientVersion < FIRST_VERSION_WITH_TURNS;
+        this.ignoresListRuns = !Feature.LIST_RUNS.isEnabledAt(clientVersion);
         this.form = request.getWithCommands() ? WatchEvents.Form.WRITTEN_ROWS : WatchEvents.Form.STORED_ROWS;
         this.recordNanos = recordNanos;
         this.maxBytes = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
@@ -248,6 +258,9 @@ final class PartitionReader {
         entries.stream()
                 .filter(entry -> entry.changes().hasSplit())
                 .forEach(entry -> end.putSplits(entry.changes().getSplit().getChild(), entry.index()));
+        if (ignoresListRuns && entries.stream().anyMatch(PartitionReader::writesListRuns)) {
+            throw clientIgnoresListRuns();
+        }
         if (!entries.isEmpty()) {
             for (var response : WatchEvents.responses(partition.partition(), entries, form)) {
                 add(response.getEventsList());
@@ -263,6 +276,29 @@ final class PartitionReader {
             add(List.of());
         }
         return CompletableFuture.completedFuture(null);
+    }
+
+    private static boolean writesListRuns(Changed entry) {
+        int generationBytes = Elements.generationBytes(ValueType.VALUE_TYPE_LIST);
+        return entry.changes().getChangesList().stream()
+                .filter(change -> change.getType() == ValueType.VALUE_TYPE_LIST)
+                .flatMap(change -> change.getFieldsList().stream())
+                .anyMatch(row -> !ListValue.isItem(row.getName().substring(generationBytes)));
+    }
+
+    private static boolean hasListRuns(Row row) {
+        return row.field() == null
+                && row.value().type() == ValueType.VALUE_TYPE_LIST
+                && ElementCodec.length(row.value()) != row.value().fields();
+    }
+
+    private ApiException clientIgnoresListRuns() {
+        return ApiException.of(
+                ErrorReason.MALFORMED_REQUEST,
+                "the table '" + partition.table()
+                        + "' has a list with index rows, which this client would copy as items."
+                        + " Use the 'aitta' of release 0.5.0 or newer; for another client, see ReadPartition in"
+                        + " backup.proto");
     }
 
     private void endChanges(long fingerprint) {
@@ -415,6 +451,9 @@ final class PartitionReader {
 
     private void addRows(ScanReply.Page page) {
         checkSnapshot(page.index());
+        if (ignoresListRuns && page.rows().rows().stream().anyMatch(PartitionReader::hasListRuns)) {
+            throw clientIgnoresListRuns();
+        }
         var rows = RowEvents.of(page.rows().rows());
         add(rows.toWireRecord(), rows.count());
         next = page.rows().next();

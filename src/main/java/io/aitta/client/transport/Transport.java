@@ -188,7 +188,7 @@ public final class Transport implements AutoCloseable {
         var sent = new SentTracker();
         ClientCall<Q, R> call = channel.newCall(method, CallOptions.DEFAULT.withStreamTracerFactory(sent));
         var headers = new Metadata();
-        headers.put(CLUSTER_VERSION, "3");
+        headers.put(CLUSTER_VERSION, "5");
         start(call, headers, request, 0, new ClientCall.Listener<R>() {
             @Override
             public void onMessage(R result) {

@@ -35,6 +35,11 @@ final class ErrorLog {
         // A graceful stop ends the streams of all connected clients, which continue on another node.
         boolean isTrouble = outcome.isFailure() && error.reason() != ErrorReason.STOPPING;
         Level level = outcome == Outcome.FAULT ? Level.ERROR : isTrouble ? Level.WARN : Level.INFO;
+        // JuiceFS, for example, reports each missing file with a script's error. Those would crowd out the other lines.
+        if (error.reason() == ErrorReason.MALFORMED_REQUEST
+                && context.operation().name().startsWith("redis_eval")) {
+            level = Level.DEBUG;
+        }
         if (!LOG.isEnabledForLevel(level) || !limiter.tryAcquire()) {
             return;
         }

@@ -26,7 +26,9 @@ class HashPagesTest {
     private String page(String key, String cursor) {
         var reply = redis.list("hscan " + key + " " + cursor + " count 10 novalues");
         assertThat((List<?>) reply.get(1)).hasSizeLessThanOrEqualTo(10);
-        assertThat(Long.parseLong((String) reply.get(0))).isBetween(0L, (1L << 53) - 1);
+        assertThat(Long.parseLong((String) reply.get(0)))
+                .as("Lua prints 14 digits")
+                .isBetween(0L, 99_999_999_999_999L);
         found.addAll((List<?>) reply.get(1));
         return (String) reply.get(0);
     }
@@ -82,7 +84,7 @@ class HashPagesTest {
         for (int restarts = 0; restarts <= 15; restarts++) {
             cursor = page("lost", cursor);
             // The position of another field, which no node has issued.
-            cursor = Long.toString(Long.parseLong(cursor) ^ 1L << 52);
+            cursor = Long.toString(Long.parseLong(cursor) ^ 1L << 45);
         }
 
         assertThat(redis.call("hscan lost " + cursor)).isEqualTo("-ERR invalid cursor");

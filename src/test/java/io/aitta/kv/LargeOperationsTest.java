@@ -69,6 +69,21 @@ class LargeOperationsTest {
     }
 
     @Test
+    void aScriptHoldsMemoryOnlyForTheLargestOfItsReads() {
+        var memory = new WorkMemory(8 << 20);
+        memory.claim().add(1);
+        var state = new MemoryState();
+        state.apply(1, write("set", "k", ITEM));
+        var script = Commands.script("for i = 1, 40 do assert(redis.call('get', 'k')) end redis.call('incr', 'n')");
+
+        var result = evaluatorOf(state, memory)
+                .evaluate(List.of(Commands.write(Commands.request(script))), 1, SizeLimits.BATCH);
+
+        assertThat(result.isStarved()).isFalse();
+        assertThat(EffectsCodec.decode(result.entry()).getChangesList()).hasSize(1);
+    }
+
+    @Test
     void onlyLargeWritesWaitForTheLargeWritesOfOtherPartitions() {
         var memory = new WorkMemory(1);
         var busyState = new MemoryState();

@@ -74,7 +74,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
     CompletableFuture<Void> runFirst(List<Fragment> group, ReadLevel level, long deadlineNanos) {
         var first = group.get(0);
         if (first.isAttempt) {
-            return attempt(group, level, deadlineNanos);
+            return attempt(group, level, deadlineNanos, 0);
         }
         if (!first.isRead()) {
             return first.isRepeatable ? readThroughLanes(group, deadlineNanos, 0) : write(group, deadlineNanos);
@@ -104,9 +104,10 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
 
     /**
      * Sends the read attempts of one partition. If the replica does not serve them, they become writes, whose lane waits out an
-     * outage and follows a split. The attempts leave a quarter of the timeout for that.
+     * outage and follows a split. The attempts leave a quarter of the timeout for that. But an overloaded replica gets the
+     * attempts again, because writes would only add to its load.
      */
-    private CompletableFuture<Void> attempt(List<Fragment> group, ReadLevel ofClient, long deadlineNanos) {
+    private CompletableFuture<Void> attempt(List<Fragment> group, ReadLevel ofClient, long deadlineNanos, int retries) {
         boolean isStrong = ofClient.equals(ReadLevel.STRONG)
                 || !Iterables.all(group, fragment -> ReadAttempts.mayBeStale(fragment.request));
         var gets = new ArrayList<GetOperation>(group.size());
@@ -118,6 +119,14 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
                 .thenCompose(reply -> {
                     if (reply instanceof GetReply.Found found) {
                         storeAttempts(found.outcomes(), group);
+                        return CompletableFuture.completedFuture(null);
+                    }
+                    if (reply instanceof Rejection rejection && rejection.reason() == ErrorReason.OVERLOADED) {
+                        if (hasTimeToRetry(retries, deadlineNanos)) {
+                            return pause(retries)
+                                    .thenCompose(over -> attempt(group, ofClient, deadlineNanos, retries + 1));
+                        }
+                        group.forEach(fragment -> fragment.error = ApiException.of(rejection));
                         return CompletableFuture.completedFuture(null);
                     }
                     group.forEach(fragment -> fragment.isAttempt = false);

@@ -327,7 +327,11 @@ final class ExportCommand extends CliCommand {
             throw transfer.isPipe() || e.reason() == ErrorReason.TABLE_NOT_FOUND
                     ? e
                     : new CommandException(
-                            ExitStatus.of(e), CommandException.describe(e) + "; --resume continues from here");
+                            ExitStatus.of(e),
+                            CommandException.describe(e) + "; --resume continues from here"
+                                    + (e instanceof AittaException.Unavailable
+                                            ? ". If it stops there again, add '--timeout 60s'"
+                                            : ""));
         }
     }
 

@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -114,6 +115,9 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** How many more bytes the current operation may {@link #hold} before it must claim more {@link WorkMemory}. */
     private long grantedBytes;
+
+    /** The sum of all {@link #hold} calls, without the memory that is free for reuse. */
+    private long totalHeldBytes;
 
     private long readBytes;
     private long rowBytes;
@@ -261,9 +265,7 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
      */
     public void savepoint(int operationBytes) {
         maxBytes = operationBytes;
-        if (!claimsEarly) {
-            grantedBytes = INCREMENT_BYTES;
-        }
+        grantedBytes = claimsEarly ? Math.min(grantedBytes, SHORT_INCREMENT_BYTES) : INCREMENT_BYTES;
         batch.savepoint();
         readBytesAtSavepoint = readBytes;
         rowBytesAtSavepoint = rowBytes;
@@ -468,6 +470,23 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
             left = increment;
         }
         grantedBytes = left;
+        totalHeldBytes += bytes;
+    }
+
+    /**
+     * Runs a command whose reply the caller drops before it holds more memory. Unless the command has written rows, the
+     * following commands reuse its memory, so the claim of a script is that of its largest read.
+     */
+    public <T> T reusingMemory(Supplier<T> command) {
+        long heldBefore = totalHeldBytes;
+        long rowBytesBefore = rowBytes;
+        long logBytesBefore = logBytes;
+        T reply = command.get();
+        if (rowBytes == rowBytesBefore && logBytes == logBytesBefore) {
+            grantedBytes += totalHeldBytes - heldBefore;
+            totalHeldBytes = heldBefore;
+        }
+        return reply;
     }
 
     @Override

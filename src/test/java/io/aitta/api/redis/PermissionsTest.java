@@ -366,6 +366,19 @@ class PermissionsTest {
 
     @Test
     void theLogHasNoTokenOfAMistypedCommand() throws Exception {
+        assertThat(logOf(WRITER, "AUHT", WRITER))
+                .contains("'AUHT'", "(redacted)")
+                .doesNotContain(WRITER);
+    }
+
+    /** JuiceFS reports each missing file in this way. */
+    @Test
+    void theLogHasNoErrorOfAScript() throws Exception {
+        assertThat(logOf("ENOENT", "EVAL", "error('ENOENT')", "0")).doesNotContain("ENOENT");
+    }
+
+    /** Returns what a command logs whose reply contains this error. */
+    private static String logOf(String error, String... command) throws Exception {
         var logger = (Logger) LoggerFactory.getLogger("io.aitta.requests");
         var log = new ListAppender<ILoggingEvent>();
         log.start();
@@ -373,16 +386,13 @@ class PermissionsTest {
         logger.addAppender(log);
         // The server of the other tests may have used up its lines of this second.
         try (var own = new OpenRedisServer(FakeTopology.of(1, "default", 1), PortSecurity.NONE, 10);
-                var mistyping = own.client()) {
-            assertThat(mistyping.call("AUHT", WRITER)).asString().contains(WRITER);
+                var client = own.client()) {
+            assertThat(client.call(command)).asString().contains(error);
         } finally {
             logger.detachAppender(log);
             logger.setLevel(null);
         }
-
-        assertThat(List.copyOf(log.list).toString())
-                .contains("'AUHT'", "(redacted)")
-                .doesNotContain(WRITER);
+        return List.copyOf(log.list).toString();
     }
 
     @Test

@@ -14,6 +14,8 @@ import io.aitta.proto.v1.RedisMode;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.security.PortSecurity;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -153,6 +155,20 @@ class ReadAttemptsTest {
         assertThat(open.partitions.lastLevel).isEqualTo(ReadLevel.STRONG);
         expect(send(client, "READONLY", "WATCH a", "MULTI", "GET a", "EXEC"), "OK", "OK", "OK", "QUEUED", "[1]");
         assertThat(open.partitions.lastLevel).isEqualTo(ReadLevel.STRONG);
+    }
+
+    @Test
+    void anOverloadedReplicaDoesNotTurnAReadIntoAWrite() {
+        var rejections = new AtomicInteger(3);
+        open.partitions.onRead = (partition, keys) ->
+                !partition.equals(PartitionId.META) && rejections.getAndDecrement() > 0
+                        ? CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, "no memory"))
+                        : null;
+
+        expect(send(client, "MULTI", "GET a", "EXEC"), "OK", "QUEUED", "[1]");
+
+        assertThat(logged()).isZero();
+        assertThat(rejections).hasValue(-1);
     }
 
     @Test

@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The cursors of HSCAN in scripts, in transactions and over gRPC. A position in a hash is the name of the next field, which
- * does not fit into the 53 bits of a Lua number. And a script cannot ask another node for the name, as the Redis port
+ * does not fit into the 14 digits that Lua prints of a number. And a script cannot ask another node for the name, as the Redis port
  * does. So the cursor has a fingerprint of the name:
  *
- * <pre>  fingerprint: 48 bits | restarts: 4 | 1</pre>
+ * <pre>  fingerprint: 41 bits | restarts: 4 | 1</pre>
  *
  * <p>The process that issues a cursor caches the name. Any other process searches the hash for the fingerprint. If that
  * field is deleted or too far away, the scan restarts, and returns duplicates, which Redis allows. The cursors of the
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class FieldCursors {
     private static final int RESTARTS_AT = 1;
     private static final int FINGERPRINT_AT = 5;
-    private static final int FINGERPRINT_BITS = 48;
+    private static final int FINGERPRINT_BITS = 41;
     private static final int MAX_RESTARTS = (1 << FINGERPRINT_AT - RESTARTS_AT) - 1;
 
     /** In place of a fingerprint, identifies the position that was issued last for a key. */

@@ -206,7 +206,7 @@ public final class ScriptCall {
                     .orElse(null);
         }
         noteUndeclared(definition, arguments, keys.undeclared());
-        return definition.runNested(command, call.table(), keys);
+        return keys.rows().reusingMemory(() -> definition.runNested(command, call.table(), keys));
     }
 
     /**

@@ -1,6 +1,5 @@
 package io.aitta.partition.replica;
 
-import io.aitta.proto.record.v1.RedisRequest;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.DecodedEntry;
@@ -9,6 +8,7 @@ import io.aitta.kv.space.LockedKeys;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;

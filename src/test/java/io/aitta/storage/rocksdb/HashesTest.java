@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import io.aitta.kv.redis.collections.HashCommands;
 import static io.aitta.kv.Commands.command;
 import static io.aitta.kv.Commands.texts;
 import static io.aitta.storage.rocksdb.Writes.apply;
@@ -13,6 +12,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
+import io.aitta.kv.redis.collections.HashCommands;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.types.PackedRows;
 import io.aitta.proto.record.v1.Operation;

@@ -3,6 +3,7 @@ package io.aitta.transfer;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Condition;
@@ -30,8 +31,7 @@ import java.util.concurrent.CompletionStage;
  * the later ones are left out, so that they are not mixed into another value. Thread-safe.
  */
 public final class RowWriter implements Pump.Sink<Object> {
-    /** Errors that concern only one key. */
-    public static final Set<ErrorReason> BAD_KEY = Set.of(
+    private static final Set<ErrorReason> BAD_KEY = Set.of(
             ErrorReason.EMPTY_KEY,
             ErrorReason.KEY_TOO_LARGE,
             ErrorReason.VALUE_TOO_LARGE,
@@ -74,6 +74,13 @@ public final class RowWriter implements Pump.Sink<Object> {
         this.resumed = resumed;
         strings = new SetBatcher<>(this::writeAlone, this::writeTogether);
         collections = new SetBatcher<>(this::writeAlone, this::writeTogether);
+    }
+
+    /** Whether an error says that one key does not fit, so that a transfer can report the key and continue. */
+    public static boolean concernsOneKey(AittaException error) {
+        // The other calls of a stream that a large message has broken get that reason too, but not as a rejection.
+        return BAD_KEY.contains(error.reason())
+                || error instanceof Rejected && error.reason() == ErrorReason.MESSAGE_TOO_LARGE;
     }
 
     @Override
@@ -170,8 +177,8 @@ public final class RowWriter implements Pump.Sink<Object> {
     }
 
     /**
-     * Fails a write without sending it, because a message that is far too large would break the gRPC stream that it
-     * shares with other rows.
+     * Fails a write that no cluster accepts without sending it, because a message that is far too large breaks the gRPC
+     * stream that it shares with other rows.
      */
     private static <T> CompletionStage<T> tooLarge(long bytes) {
         return CompletableFuture.failedStage(new Rejected(

@@ -39,7 +39,7 @@ class RowWriterTest extends SingleNodeFixture {
                 .await();
 
         assertThat(outcomes).hasExactlyElementsOfTypes(WriteOutcome.Written.class, WriteOutcome.Failed.class);
-        assertThat(((WriteOutcome.Failed) outcomes.get(1)).error().reason()).isIn(RowWriter.BAD_KEY);
+        assertThat(((WriteOutcome.Failed) outcomes.get(1)).error()).matches(RowWriter::concernsOneKey);
         assertThat(table.execute("ZCARD", "a").await().getInteger()).isOne();
         assertThat(table.execute("GET", "b").await().getText().toStringUtf8()).isEqualTo("old");
 

@@ -415,7 +415,7 @@ final class ImportCommand extends CliCommand {
 
         private boolean skipsKey(Failure<RedisRows.Key> failure) {
             if (failure.cause()
-                    .filter(cause -> !RowWriter.BAD_KEY.contains(cause.reason()))
+                    .filter(cause -> !RowWriter.concernsOneKey(cause))
                     .isPresent()) {
                 throw failure.cause().get();
             }

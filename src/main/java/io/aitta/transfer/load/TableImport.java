@@ -236,7 +236,7 @@ public final class TableImport implements AutoCloseable {
 
     private boolean skips(Pump.Failure<StagedTable.Origin> failure) {
         var cause = failure.cause().orElseThrow();
-        if (!RowWriter.BAD_KEY.contains(cause.reason())) {
+        if (!RowWriter.concernsOneKey(cause)) {
             throw cause;
         }
         listener.failed(RdbFile.describe(

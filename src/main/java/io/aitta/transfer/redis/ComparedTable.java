@@ -63,7 +63,7 @@ record ComparedTable(AittaTable table) {
         try {
             return table.multiGet(keys).await();
         } catch (AittaException.Rejected e) {
-            if (!RowWriter.BAD_KEY.contains(e.reason())) {
+            if (!RowWriter.concernsOneKey(e)) {
                 throw e;
             }
             // One key may be at fault, so each is read by itself.
@@ -119,7 +119,7 @@ record ComparedTable(AittaTable table) {
         try {
             return started.get();
         } catch (AittaException e) {
-            if (!RowWriter.BAD_KEY.contains(e.reason())) {
+            if (!RowWriter.concernsOneKey(e)) {
                 throw e;
             }
             return new KeySummary.Unreadable(e.messageWithReason());

@@ -374,7 +374,7 @@ final class FollowedTable {
             } else if (failure == null) {
                 long last = writes.get(writes.size() - 1).position;
                 within(slots).forEach(partition -> partition.confirmed.merge(source, last, Math::max));
-            } else if (!RowWriter.BAD_KEY.contains(failure.reason())) {
+            } else if (!RowWriter.concernsOneKey(failure)) {
                 throw failure;
             } else if (writes.size() == 1) {
                 rules.rejected(source, writes.get(0), failure);

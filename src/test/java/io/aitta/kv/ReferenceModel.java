@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.RowLayout.ExpiryEntry;
+import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisRequest;
@@ -30,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 
 /**
  * Defines what operations mean, as simply as possible: it applies them one at a time to the state itself, and keeps
@@ -53,6 +55,15 @@ final class ReferenceModel {
 
     TreeSet<ExpiryEntry> expiryIndex = new TreeSet<>(Comparator.comparingLong(ExpiryEntry::expiresAtMillis)
             .thenComparing(ExpiryEntry::key, ByteString.unsignedLexicographicalComparator()));
+
+    /**
+     * The changes of the current batch. Sizes decide whether an entry has only a transaction's {@link NetEffect}, which can leave other
+     * stale entries in the expiry index. So the model takes that one decision from the log.
+     */
+    List<Change> logged = List.of();
+
+    /** Gives a key with superseded changes the cell and the index entries that it had before the current operation. */
+    private Consumer<ByteString> undoSuperseded = key -> {};
 
     private final Map<SessionStamp, Outcome> responded = new HashMap<>();
 
@@ -208,6 +219,16 @@ final class ReferenceModel {
         untouchedHashes.replaceAll((key, fields) -> new TreeMap<>(fields));
         var untouchedIndex = new TreeSet<>(expiryIndex);
         long untouchedRevision = revision;
+        undoSuperseded = key -> {
+            if (logged.stream()
+                    .anyMatch(change -> change.getIsSuperseded()
+                            && change.getKey().equals(key)
+                            && change.getVersion() == untouchedRevision + 1)) {
+                cells.compute(key, (same, cell) -> untouched.get(key));
+                expiryIndex.removeIf(entry -> entry.key().equals(key));
+                untouchedIndex.stream().filter(entry -> entry.key().equals(key)).forEach(expiryIndex::add);
+            }
+        };
         try {
             return new RedisModel(this, request).run();
         } catch (RejectedByModel limit) {
@@ -216,6 +237,8 @@ final class ReferenceModel {
             expiryIndex = untouchedIndex;
             revision = untouchedRevision;
             throw limit;
+        } finally {
+            undoSuperseded = key -> {};
         }
     }
 
@@ -363,6 +386,7 @@ final class ReferenceModel {
     }
 
     void delete(ByteString key) {
+        undoSuperseded.accept(key);
         unindex(key);
         cells.remove(key);
         hashes.remove(key);
@@ -415,6 +439,7 @@ final class ReferenceModel {
 
     void store(ByteString key, ByteString value, long version, long expires) {
         var cell = StoredValue.newBuilder().setValue(value).setVersion(version).setExpiresAtMillis(expires);
+        undoSuperseded.accept(key);
         putCell(key, cell.build());
         hashes.remove(key);
     }

@@ -115,6 +115,7 @@ class SemanticsPropertyTest {
             var operations = batch.operations.toArray(byte[][]::new);
             var before = new Followed(new HashMap<>(steady.values()), new HashMap<>(steady.fields()));
             var outcomes = steady.apply(batch.timestampMillis, operations);
+            model.logged = steady.changes;
             assertThat(withoutMessages(outcomes)).isEqualTo(model.apply(batch.timestampMillis, batch.operations));
             assertThat(steady.values()).isEqualTo(model.cells);
             assertThat(steady.revision).isEqualTo(model.revision);

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import com.google.common.io.Closer;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.api.AdmissionControl;
-import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.admin.TopologyMessageCache;
 import io.aitta.api.http.HealthChecks;
@@ -163,15 +162,19 @@ final class ScratchNode {
                 placements,
                 resources.heap(),
                 new Routing(new TopologyMessageCache(view, monitor)),
-                ScratchNode::noService,
-                ScratchNode::noService,
+                call -> {
+                    throw noService();
+                },
+                call -> {
+                    throw noService();
+                },
                 new AdmissionControl(settings.limits()),
                 metrics,
                 health);
     }
 
-    private static <T> T noService(Call call) {
-        throw new UnsupportedOperationException("this port belongs to the warm-up of a node, and serves only keys");
+    private static RuntimeException noService() {
+        return new UnsupportedOperationException("this port belongs to the warm-up of a node, and serves only keys");
     }
 
     private HealthMonitor monitorHealth(List<ClusterHealth.Member> members) {

@@ -75,7 +75,11 @@ final class PartitionQueue {
 
     /** Changes the fragments up to the first one that is no read attempt. */
     private static void turnIntoWrites(Iterator<Fragment> fragments) {
-        for (Fragment next; fragments.hasNext() && (next = fragments.next()).isAttempt; ) {
+        while (fragments.hasNext()) {
+            var next = fragments.next();
+            if (!next.isAttempt) {
+                return;
+            }
             next.isAttempt = false;
         }
     }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -244,7 +245,7 @@ public final class SortedSetValue {
                 .mapToLong(entry -> 1 + Scores.BYTES + entry.member().size())
                 .sum();
         var indexNames = Lists.transform(entries, Entry::indexName);
-        var byHash = Suppliers.memoize(() -> entries.stream()
+        Supplier<List<Hashed>> byHash = Suppliers.memoize(() -> entries.stream()
                 .map(entry -> new Hashed(entry.hash(), entry))
                 .sorted(Hashed.ORDER)
                 .toList());

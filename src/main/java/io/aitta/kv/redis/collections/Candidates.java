@@ -49,7 +49,8 @@ final class Candidates {
             return continues;
         });
         if (!batch.isEmpty()) {
-            visitor.test(batch);
+            // No candidate follows, so the visitor's decision does not matter.
+            var unused = visitor.test(batch);
         }
     }
 }

@@ -161,8 +161,9 @@ class MemoryBudgetIT {
         var sha = client.call(
                 "SCRIPT",
                 "LOAD",
-                "local t = {} for i = 1, 500 do t[i] = 'x' end local u = {} for i = 1, 140 do u[i] = t end return u");
-        client.write(("EVALSHA " + sha + " 0\r\n").repeat(60));
+                "redis.call('incr', KEYS[1]) local t = {} for i = 1, 500 do t[i] = 'x' end"
+                        + " local u = {} for i = 1, 140 do u[i] = t end return u");
+        client.write(("EVALSHA " + sha + " 1 counter\r\n").repeat(60));
         awaitPressure();
     }
 

@@ -43,9 +43,10 @@ export class KeyBrowser {
     this.#show(null);
   }
 
-  /** The tables that there are to choose from. */
+  /** The tables that there are to choose from. The first is preselected, so the system tables come last. */
   offer(tables) {
-    follow(this.table, tables, (table) => table.name, (table) => el('option', { value: table.name }, table.name), () => {});
+    const isSystem = (table) => Number(table.name.startsWith('_'));
+    follow(this.table, [...tables].sort((a, b) => isSystem(a) - isSystem(b)), (table) => table.name, (table) => el('option', { value: table.name }, table.name), () => {});
   }
 
   #look() {

@@ -178,7 +178,7 @@ function way({ from, to }) {
 
 // ---- slow log ----------------------------------------------------------------------------------------------------------
 
-const STAGES = ['queue', 'journal', 'replication', 'apply'];
+const STAGES = ['queue', 'execution', 'journal', 'replication', 'apply'];
 
 /** Of a group, this many requests are listed. */
 const LISTED = 20;
@@ -189,10 +189,11 @@ function requestsTable() {
     [
       { label: 'When', head: true, of: (one) => clock(one.wall_time_millis) },
       { label: 'Took', number: true, of: (one) => millis(one.millis) },
-      { label: 'Parts', wide: true, of: (one) => stages(one) },
+      { label: 'Parts', wide: true, of: (one) => parts(one) },
       { label: 'Key', wide: true, of: (one) => el('code', {}, visible(one.key ?? '')) },
       { label: 'Partition', number: true, of: (one) => labelOf(one.partition) ?? UNKNOWN },
       { label: 'Outcome', of: (one) => one.outcome },
+      { label: 'Client', of: (one) => senderOf(one) },
       { label: 'Node', of: (one) => one.node },
       { label: 'Request', of: (one) => el('code', { class: 'quiet', title: one.trace_id ? `trace ${one.trace_id}` : null }, one.request_id ?? '') },
     ],
@@ -202,6 +203,20 @@ function requestsTable() {
       empty: 'They have left the slow log.',
     },
   );
+}
+
+const senderOf = (one) => visible([one.client, one.user && `as ${one.user}`].filter(Boolean).join(' ')) || UNKNOWN;
+
+/** An entry also stands for the further requests that have waited for the same write. */
+const withWaiters = (requests) => requests.reduce((sum, one) => sum + 1 + number(one.further_waiters), 0);
+
+/** The stages of a request, and below them the slow write that it has waited for. */
+function parts(one) {
+  if (!one.waited_for) {
+    return stages(one);
+  }
+  const further = number(one.further_waiters) > 0 ? `, as did ${count(one.further_waiters)} more` : '';
+  return el('div', {}, stages(one), el('div', { class: 'quiet waited' }, `waited for ${visible(one.waited_for)}${further}`));
 }
 
 /** A stacked bar of a request's latency by stage. Unaccounted time is shown as "other". */
@@ -247,11 +262,11 @@ export class SlowLog {
       [
         { label: 'Operation', head: true, make: (group) => this.#button(group) },
         { label: 'Table', of: ({ worst }) => worst.table || UNKNOWN },
-        { label: 'Count', number: true, of: ({ requests }) => count(requests.length) },
+        { label: 'Count', number: true, of: ({ requests }) => count(withWaiters(requests)) },
         { label: 'Failed', number: true, of: ({ requests }) => count(requests.filter((one) => one.outcome !== 'ok').length) },
         { label: 'Median', number: true, of: ({ requests }) => millis(requests[Math.floor(requests.length / 2)].millis) },
         { label: 'Worst', number: true, of: ({ worst }) => millis(worst.millis) },
-        { label: 'Parts of the worst', wide: true, of: ({ worst }) => stages(worst) },
+        { label: 'Parts of the worst', wide: true, of: ({ worst }) => parts(worst) },
         { label: 'Its key', of: ({ worst }) => el('code', {}, visible(worst.key ?? '')) },
         { label: 'Last', number: true, of: ({ requests }) => clock(Math.max(...timesOf(requests))) },
       ],
@@ -271,7 +286,7 @@ export class SlowLog {
   show(data) {
     this.data = data;
     const requests = data.requests ?? [];
-    const since = requests.length > 0 ? `: ${count(requests.length)} since ${clock(Math.min(...timesOf(requests)))}` : '';
+    const since = requests.length > 0 ? `: ${count(withWaiters(requests))} since ${clock(Math.min(...timesOf(requests)))}` : '';
     const silent = data.silent_nodes?.length > 0 ? `, ${data.silent_nodes.join(', ')} did not respond` : '';
     const hot = (data.hot_keys ?? []).map((one) => `, hot key ${visible(one.key)} in ${nameOf(one)}`).join('');
     text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${since}${silent}${hot}`);

@@ -17,6 +17,7 @@ import io.aitta.kv.space.UsedKeys;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.RoutingSample;
 import io.aitta.metrics.SlowLog;
+import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
@@ -46,6 +47,13 @@ public final class RequestContext {
     public final RequestIds origin;
     /** When the request was read, on {@link System#nanoTime()}'s clock. */
     final long begunNanos;
+
+    /** Null unless the request has turned out to be of another kind than its operation suggests. */
+    private volatile RequestMetrics.@Nullable Kind kind;
+
+    private String clientAddress = "";
+    private String clientName = "";
+    private String user = "";
 
     /** The name of the table in the request; empty until it is known. */
     private String table = "";
@@ -110,6 +118,40 @@ public final class RequestContext {
     /** The time since the request was read. */
     public long elapsedNanos() {
         return System.nanoTime() - begunNanos;
+    }
+
+    /** For a transaction or script, which is a read unless {@link #countAsWrite} follows. */
+    public void countAsRead() {
+        kind = RequestMetrics.Kind.READ;
+    }
+
+    /** Records that the request has taken the path of a write. A request that is no table traffic stays uncounted. */
+    public void countAsWrite() {
+        if (operation != null && kind() == RequestMetrics.Kind.READ) {
+            kind = RequestMetrics.Kind.WRITE;
+        }
+    }
+
+    RequestMetrics.Kind kind() {
+        return requireNonNullElse(kind, operation().kind());
+    }
+
+    /**
+     * @param address host:port
+     * @param name empty if the client has none
+     */
+    public void setClient(String address, String name) {
+        clientAddress = address;
+        clientName = name;
+    }
+
+    /** @param name of the caller's token */
+    public void setUser(String name) {
+        user = name;
+    }
+
+    SlowRequest.Sender sender() {
+        return new SlowRequest.Sender((clientAddress + " " + TextSanitizer.shortened(clientName)).strip(), user);
     }
 
     /** Stores the name of the table that the request is for. */

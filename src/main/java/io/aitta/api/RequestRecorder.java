@@ -1,5 +1,7 @@
 package io.aitta.api;
 
+import static java.util.Objects.requireNonNullElse;
+
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.aitta.metrics.CrossPartitionMeter;
 import io.aitta.metrics.Metrics;
@@ -9,8 +11,10 @@ import io.aitta.metrics.RequestMetrics.Kind;
 import io.aitta.metrics.SlowLog;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.Tracing;
+import io.aitta.metrics.WriteStages;
 import io.aitta.proto.v1.OptionsProto;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records each completed client request in the metrics and, where applicable, in the log, the slow log and a trace.
@@ -87,10 +91,10 @@ public final class RequestRecorder {
     }
 
     private void ended(RequestContext context, Outcome outcome, String outcomeName, long nanos) {
-        context.operation().ended(context.table(), outcome, nanos);
+        context.operation().ended(context.table(), context.kind(), outcome, nanos);
         countKeys(context);
         var command = context.command();
-        boolean slow = (context.operation().kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
+        boolean slow = (context.kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
         if (slow || tracing.isOn()) {
             var request = slowRequest(context, outcomeName, nanos);
             if (slow) {
@@ -129,7 +133,20 @@ public final class RequestRecorder {
                 outcome,
                 context.stages(),
                 context.requestId(),
-                context.origin.traceId());
+                context.origin.traceId(),
+                context.sender(),
+                requireNonNullElse(context.script(), ""),
+                waitedFor(context.stages(), nanos));
+    }
+
+    /** Describes the slow neighbor of a write, unless that neighbor had ended before the write began. */
+    private static String waitedFor(@Nullable WriteStages stages, long nanos) {
+        var slow = stages == null ? null : stages.slowNeighbor();
+        if (slow == null || slow.ageNanos() >= nanos) {
+            return "";
+        }
+        String key = slow.key().isEmpty() ? "" : " on '" + TextSanitizer.escaped(slow.key()) + "'";
+        return slow.operation() + key + " (" + slow.executionNanos() / 1_000_000 + " ms)";
     }
 
     private static Outcome outcome(ApiException error) {

@@ -267,6 +267,7 @@ final class Turn {
                 entry.bugs(),
                 cursor.delayOfNext(),
                 0,
+                List.of(),
                 List.of());
         return new Built(result, built.tail(), built.sessions(), byPartition);
     }

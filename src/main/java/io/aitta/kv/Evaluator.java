@@ -109,6 +109,13 @@ public final class Evaluator {
     }
 
     /**
+     * How long an operation has run.
+     *
+     * @param operation the very array of its {@link Request}
+     */
+    public record Timed(byte[] operation, long nanos) {}
+
+    /**
      * The result of evaluating requests.
      *
      * @param entry the data of the log entry: see {@link EffectsCodec}
@@ -121,6 +128,7 @@ public final class Evaluator {
      * @param expiredKeys the number of expired keys that the entry removes
      * @param recalled the connections whose writes have waited for locks that the entry releases. The caller tells
      *     their lanes, and need not wait for the commit
+     * @param timed the operations that have run for a millisecond or longer
      */
     public record Result(
             byte[] entry,
@@ -129,7 +137,8 @@ public final class Evaluator {
             List<RuntimeException> bugs,
             Optional<WriteDelay> delay,
             int expiredKeys,
-            List<LockWaits.Connection> recalled) {
+            List<LockWaits.Connection> recalled,
+            List<Timed> timed) {
         /** The outcomes of the first request. */
         public List<byte[]> outcomes() {
             return responses.isEmpty() ? List.of() : responses.get(0);
@@ -253,7 +262,8 @@ public final class Evaluator {
     private Result fill(EntryBuilder entry, List<Request> requests) {
         waiterService.serve(entry);
         var admission = expiryDebt.payInto(entry);
-        var evaluated = new RequestEvaluator(entry, admission, retries, waiterService, locks, load).evaluate(requests);
+        var operations = new RequestEvaluator(entry, admission, retries, waiterService, locks, load);
+        var evaluated = operations.evaluate(requests);
         var end = evaluated.end();
         // Stop evaluating requests until the owed removals are done, if the next operation writes expiry times or is
         // too large to share an entry with a removal. Otherwise each entry would evaluate that operation and roll it
@@ -272,7 +282,8 @@ public final class Evaluator {
                 entry.bugs(),
                 evaluated.delayOfNext(),
                 expiredKeysIn(entry.changes()),
-                locks.waits().takeNotices());
+                locks.waits().takeNotices(),
+                operations.timed());
     }
 
     /** Completes an entry, which becomes pending, and returns its data. */

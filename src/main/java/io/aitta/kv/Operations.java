@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import com.google.common.base.Ascii;
 import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.WireFormat;
@@ -196,6 +197,24 @@ public final class Operations {
     public static Optional<ByteString> firstKeyOf(byte[] encoded) {
         return OperationType.decode(encoded)
                 .flatMap(operation -> keysOf(operation).stream().findFirst());
+    }
+
+    /** Names an operation for the slow log: like its request in the metrics, or by its first script. */
+    public static String nameOf(byte[] encoded) {
+        var operation = OperationType.decode(encoded).orElse(Operation.getDefaultInstance());
+        var redis = operation.getRedis();
+        for (var command : redis.getCommandsList()) {
+            if (command.hasScript()) {
+                return "script " + Ascii.truncate(command.getScript().getSha(), 8, "");
+            }
+        }
+        if (!operation.hasRedis()) {
+            return Ascii.toLowerCase(operation.getKindCase().name());
+        }
+        return "redis_"
+                + (redis.getTransaction()
+                        ? "exec"
+                        : redis.getCommands(0).getArguments(0).toStringUtf8());
     }
 
     /** The distinct slots of the keys that an operation declares, in ascending order. */

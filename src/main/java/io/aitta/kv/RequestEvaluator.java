@@ -6,12 +6,16 @@ import io.aitta.kv.space.Rejected;
 import io.aitta.kv.space.WrongPartition;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
 /** Evaluates the operations of one entry of a partition, in the order in which a {@link RequestCursor} yields them. */
 final class RequestEvaluator {
+    /** Shorter executions are not reported. An entry therefore has a few hundred reports at most. */
+    private static final long REPORTED_NANOS = 1_000_000;
+
     private final EntryBuilder entry;
     private final ExpiryDebt.Admission admission;
     private final Deduplicator retries;
@@ -23,6 +27,7 @@ final class RequestEvaluator {
     private final Set<Integer> misroutedConnections = new HashSet<>();
 
     private final Operation.Builder scratch = Operation.newBuilder();
+    private final List<Evaluator.Timed> timed = new ArrayList<>(0);
 
     RequestEvaluator(
             EntryBuilder entry,
@@ -51,7 +56,13 @@ final class RequestEvaluator {
             if (cursor.position() == 0) {
                 misroutedConnections.clear();
             }
-            if (cursor.settle(addCurrent(cursor, tag)) instanceof Verdict.Answered answered) {
+            long nanosBefore = entry.busyNanos();
+            var verdict = addCurrent(cursor, tag);
+            if (entry.busyNanos() - nanosBefore >= REPORTED_NANOS) {
+                timed.add(new Evaluator.Timed(
+                        cursor.request().operations().get(cursor.position()), entry.busyNanos() - nanosBefore));
+            }
+            if (cursor.settle(verdict) instanceof Verdict.Answered answered) {
                 if (stamp != null) {
                     locks.waits().onOutcome(stamp.getClientId(), tag, answered.outcome() == RequestCursor.LOCKED);
                 }
@@ -59,6 +70,11 @@ final class RequestEvaluator {
             }
         }
         return cursor;
+    }
+
+    /** See {@link Evaluator.Result#timed}. */
+    List<Evaluator.Timed> timed() {
+        return timed;
     }
 
     private Verdict addCurrent(RequestCursor cursor, int tag) {

@@ -1,6 +1,5 @@
 package io.aitta.metrics;
 
-import io.micrometer.core.instrument.Timer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.stream.DoubleStream;
@@ -22,19 +21,13 @@ public final class Latency {
                 .toArray(Duration[]::new);
     }
 
-    /** Adds the counts of a timer to {@code counts}, bucket by bucket. */
-    static void add(Timer timer, long[] counts) {
-        var snapshot = timer.takeSnapshot();
-        long below = 0;
-        var cumulative = snapshot.histogramCounts();
-        for (int i = 0; i < BOUNDS_MILLIS.length; i++) {
-            long upTo = (long) cumulative[i].count();
-            counts[i] += upTo - below;
-            below = upTo;
+    /** The bucket of a duration, from 0 to {@link #CLASSES} - 1. */
+    static int bucketOf(long nanos) {
+        int bucket = 0;
+        while (bucket < BOUNDS_MILLIS.length && nanos > BOUNDS_MILLIS[bucket] * 1e6) {
+            bucket++;
         }
-        // The snapshot is not atomic: a request that completes meanwhile may be in a bucket but not in the total count,
-        // which would make the difference negative.
-        counts[BOUNDS_MILLIS.length] += Math.max(0, snapshot.count() - below);
+        return bucket;
     }
 
     /**

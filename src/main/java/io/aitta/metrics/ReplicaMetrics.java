@@ -12,6 +12,7 @@ public final class ReplicaMetrics {
     private final DistributionSummary operations;
     private final DistributionSummary bytes;
     private final Timer queue;
+    private final Timer execution;
     private final Timer journal;
     private final Timer replication;
     private final Timer apply;
@@ -37,6 +38,7 @@ public final class ReplicaMetrics {
                 .serviceLevelObjectives(256, 1024, 4096, 16_384, 65_536, 262_144, 524_288)
                 .register(registry);
         queue = stage(registry, "queue");
+        execution = stage(registry, "execution");
         journal = stage(registry, "journal");
         replication = stage(registry, "replication");
         apply = stage(registry, "apply");
@@ -91,6 +93,7 @@ public final class ReplicaMetrics {
     /** Counts a log entry that a primary has committed and acknowledged. */
     public void committed(WriteStages stages) {
         queue.record(stages.queueNanos(), TimeUnit.NANOSECONDS);
+        execution.record(stages.executionNanos(), TimeUnit.NANOSECONDS);
         journal.record(stages.journalNanos(), TimeUnit.NANOSECONDS);
         replication.record(stages.replicationNanos(), TimeUnit.NANOSECONDS);
         apply.record(stages.applyNanos(), TimeUnit.NANOSECONDS);

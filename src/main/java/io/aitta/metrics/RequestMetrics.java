@@ -9,7 +9,9 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Counts requests and measures their duration, by operation, table and outcome. Counting a request costs one lookup in
@@ -33,6 +35,7 @@ public final class RequestMetrics {
     private final MeterRegistry registry;
     private final TableLabels labels;
     private final List<Operation> operations = new CopyOnWriteArrayList<>();
+    private final Map<String, Traffic> traffic = new ConcurrentHashMap<>();
     private final Map<String, Counter> rejections = new ConcurrentHashMap<>();
 
     /** @param mostTables maximum number of tables with their own label */
@@ -77,6 +80,7 @@ public final class RequestMetrics {
     /** Removes the meters of dropped tables. Call it periodically. */
     void forgetDroppedTables() {
         for (String table : labels.forgetDroppedTables()) {
+            traffic.remove(table);
             for (Operation operation : operations) {
                 var meters = operation.tables.remove(table);
                 if (meters != null) {
@@ -95,27 +99,35 @@ public final class RequestMetrics {
 
     /** The totals for each table label; see {@link TableLabels}. */
     Map<String, Totals> totals() {
-        var reads = new HashMap<String, long[]>();
-        var writes = new HashMap<String, long[]>();
-        var failures = new HashMap<String, Long>();
-        for (Operation operation : operations) {
-            if (operation.kind == Kind.OTHER) {
-                continue;
-            }
-            operation.tables.forEach((table, meters) -> {
-                var of = operation.kind == Kind.READ ? reads : writes;
-                failures.merge(
-                        table, meters.addTo(of.computeIfAbsent(table, name -> new long[Latency.CLASSES])), Long::sum);
-            });
-        }
         var totals = new HashMap<String, Totals>();
-        failures.forEach((table, failed) -> totals.put(
-                table,
-                new Totals(
-                        reads.getOrDefault(table, new long[Latency.CLASSES]),
-                        writes.getOrDefault(table, new long[Latency.CLASSES]),
-                        failed)));
+        traffic.forEach((table, counts) -> totals.put(table, counts.totals()));
         return totals;
+    }
+
+    /** The reads and writes of one table. The timers cannot tell them apart, because one operation may be either. */
+    private static final class Traffic {
+        private final LongAdder[] reads = buckets();
+        private final LongAdder[] writes = buckets();
+        private final LongAdder failures = new LongAdder();
+
+        private static LongAdder[] buckets() {
+            return Stream.generate(LongAdder::new).limit(Latency.CLASSES).toArray(LongAdder[]::new);
+        }
+
+        void add(Kind kind, Outcome outcome, long nanos) {
+            if (outcome.isFailure()) {
+                failures.increment();
+            } else {
+                (kind == Kind.READ ? reads : writes)[Latency.bucketOf(nanos)].increment();
+            }
+        }
+
+        Totals totals() {
+            return new Totals(
+                    Stream.of(reads).mapToLong(LongAdder::sum).toArray(),
+                    Stream.of(writes).mapToLong(LongAdder::sum).toArray(),
+                    failures.sum());
+        }
     }
 
     /** One operation of the API. */
@@ -155,7 +167,18 @@ public final class RequestMetrics {
          * @param nanos the time since the request was read
          */
         public void ended(String table, Outcome outcome, long nanos) {
-            metersOf(table).timer(outcome).record(nanos, TimeUnit.NANOSECONDS);
+            ended(table, kind, outcome, nanos);
+        }
+
+        /** @param actual what the request has turned out to be, if the operation may be a read or a write */
+        public void ended(String table, Kind actual, Outcome outcome, long nanos) {
+            var meters = metersOf(table);
+            meters.timer(outcome).record(nanos, TimeUnit.NANOSECONDS);
+            if (actual != Kind.OTHER) {
+                var counts = traffic.get(meters.table);
+                (counts != null ? counts : traffic.computeIfAbsent(meters.table, label -> new Traffic()))
+                        .add(actual, outcome, nanos);
+            }
         }
 
         /** Counts a request that the table's coordinator has run. It is also counted by {@link #ended}. */
@@ -200,23 +223,6 @@ public final class RequestMetrics {
                             .tag("outcome", is.label())
                             .serviceLevelObjectives(Latency.bounds())
                             .register(registry));
-        }
-
-        /**
-         * Adds the latency buckets of the requests that did not fail to {@code counts}.
-         *
-         * @return the number of failed requests
-         */
-        long addTo(long[] counts) {
-            long failed = 0;
-            for (var timer : timers.entrySet()) {
-                if (timer.getKey().isFailure()) {
-                    failed += timer.getValue().count();
-                } else {
-                    Latency.add(timer.getValue(), counts);
-                }
-            }
-            return failed;
         }
 
         void remove() {

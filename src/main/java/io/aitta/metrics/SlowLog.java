@@ -2,6 +2,7 @@ package io.aitta.metrics;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
+import io.aitta.common.NodeId;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.LinkedList;
@@ -9,7 +10,10 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** A bounded log of the node's most recent slow requests. Thread-safe. */
+/**
+ * A bounded log of the node's most recent slow requests. The requests that have waited for the same slow write share one
+ * entry, so that they do not push their cause out of the log. Thread-safe.
+ */
 public final class SlowLog {
     /**
      * What SLOWLOG shows of a Redis command. It may contain values, so it is not part of the {@link SlowRequest} that
@@ -25,12 +29,23 @@ public final class SlowLog {
      *
      * @param id increases by one with each request
      * @param command the Redis command; null for requests of other ports, and after {@link #forgetCommands}
+     * @param furtherWaiters how many later requests have waited for the same write as this request
      */
-    public record Entry(long id, SlowRequest request, @Nullable Command command) {
+    public record Entry(long id, SlowRequest request, @Nullable Command command, int furtherWaiters) {
+        /** @param node the node that received the request */
+        public io.aitta.proto.v1.SlowRequest message(NodeId node) {
+            return request.message(node).toBuilder()
+                    .setFurtherWaiters(furtherWaiters)
+                    .build();
+        }
+
         private boolean isCommandOf(Predicate<String> tables) {
             return command != null && tables.test(command.table);
         }
     }
+
+    /** The waiters of one write complete at about the same time, so only the newest entries are searched for them. */
+    private static final int SEARCHED_ENTRIES = 32;
 
     private final int maxCapacity;
     private final Counter entered;
@@ -90,7 +105,15 @@ public final class SlowLog {
     /** @param command the details for SLOWLOG; null unless the request is a Redis command */
     public synchronized void add(SlowRequest request, @Nullable Command command) {
         entered.increment();
-        newestFirst.addFirst(new Entry(nextId++, request, command));
+        var entries = newestFirst.listIterator();
+        while (!request.waitedFor().isEmpty() && entries.hasNext() && entries.nextIndex() < SEARCHED_ENTRIES) {
+            var entry = entries.next();
+            if (request.hasSameCauseAs(entry.request)) {
+                entries.set(new Entry(entry.id, entry.request, entry.command, entry.furtherWaiters + 1));
+                return;
+            }
+        }
+        newestFirst.addFirst(new Entry(nextId++, request, command, 0));
         trim();
     }
 
@@ -101,11 +124,10 @@ public final class SlowLog {
         }
     }
 
-    /** @return at most {@code limit} requests, the newest first */
-    public synchronized List<SlowRequest> newest(Predicate<SlowRequest> wanted, int limit) {
+    /** @return at most {@code limit} entries, the newest first */
+    public synchronized List<Entry> newest(Predicate<SlowRequest> wanted, int limit) {
         return newestFirst.stream()
-                .map(Entry::request)
-                .filter(wanted)
+                .filter(entry -> wanted.test(entry.request))
                 .limit(limit)
                 .toList();
     }
@@ -120,6 +142,7 @@ public final class SlowLog {
      * the log, so that the cluster's operators still see them.
      */
     public synchronized void forgetCommands(Predicate<String> tables) {
-        newestFirst.replaceAll(entry -> entry.isCommandOf(tables) ? new Entry(entry.id, entry.request, null) : entry);
+        newestFirst.replaceAll(entry ->
+                entry.isCommandOf(tables) ? new Entry(entry.id, entry.request, null, entry.furtherWaiters) : entry);
     }
 }

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param outcome ok, or the reason of the error
  * @param stages the time spent in each stage of a write to one partition; null for other requests, or if unknown
  * @param traceId empty if there is none
+ * @param waitedFor describes the slow write that has held up this write; empty if there is none
  */
 public record SlowRequest(
         long wallMillis,
@@ -25,7 +26,29 @@ public record SlowRequest(
         String outcome,
         @Nullable WriteStages stages,
         String requestId,
-        String traceId) {
+        String traceId,
+        Sender sender,
+        String script,
+        String waitedFor) {
+    /**
+     * Who has sent a request. Each part is empty if it is unknown.
+     *
+     * @param client its address and name
+     * @param user the name of its token
+     */
+    public record Sender(String client, String user) {
+        public static final Sender UNKNOWN = new Sender("", "");
+    }
+
+    /** Whether both requests were in progress at one time, and have waited for the same write. */
+    boolean hasSameCauseAs(SlowRequest earlier) {
+        return !waitedFor.isEmpty()
+                && waitedFor.equals(earlier.waitedFor)
+                && table.equals(earlier.table)
+                && partition == earlier.partition
+                && wallMillis - nanos / 1_000_000 <= earlier.wallMillis;
+    }
+
     /**
      * Converts this record to the API's message.
      *
@@ -41,13 +64,18 @@ public record SlowRequest(
                 .setMillis(millis(nanos))
                 .setOutcome(outcome)
                 .setRequestId(requestId)
-                .setTraceId(traceId);
+                .setTraceId(traceId)
+                .setClient(sender.client)
+                .setUser(sender.user)
+                .setScript(script)
+                .setWaitedFor(waitedFor);
         if (partition >= 0) {
             message.setPartition(partition);
         }
         if (stages != null) {
             message.getStagesBuilder()
                     .setQueueMillis(millis(stages.queueNanos()))
+                    .setExecutionMillis(millis(stages.executionNanos()))
                     .setJournalMillis(millis(stages.journalNanos()))
                     .setReplicationMillis(millis(stages.replicationNanos()))
                     .setApplyMillis(millis(stages.applyNanos()));

@@ -122,6 +122,9 @@ public final class Tracing implements AutoCloseable {
     private void stages(Span request, WriteStages stages, long endNanos) {
         long at = endNanos - stages.totalNanos();
         at = stage(request, "queue", at, stages.queueNanos());
+        if (stages.executionNanos() > 0) {
+            at = stage(request, "execution", at, stages.executionNanos());
+        }
         at = stage(request, "journal", at, stages.journalNanos());
         at = stage(request, "replication", at, stages.replicationNanos());
         stage(request, "apply", at, stages.applyNanos());

@@ -236,7 +236,7 @@ class RequestLogTest {
         };
         kv("x-request-id", "slow-1").set(set("k\n" + "x".repeat(100), VALUE).build());
         assertThat(open.metrics.slowLog().newest(any -> true, 10)).hasSize(1);
-        SlowRequest slow = open.metrics.slowLog().newest(any -> true, 10).get(0);
+        SlowRequest slow = open.metrics.slowLog().newest(any -> true, 10).get(0).request();
         assertThat(slow.operation()).isEqualTo("set");
         assertThat(slow.table()).isEqualTo("default");
         assertThat(slow.partition()).isBetween(0, 15);
@@ -245,6 +245,7 @@ class RequestLogTest {
         assertThat(slow.outcome()).isEqualTo("ok");
         assertThat(slow.stages()).isEqualTo(stages);
         assertThat(slow.requestId()).isEqualTo("slow-1");
+        assertThat(slow.sender().client()).matches("127.0.0.1:\\d+");
         assertThat(open.metrics.scrape()).contains("aitta_slow_requests_total 1");
     }
 
@@ -261,7 +262,7 @@ class RequestLogTest {
             nanos = System.nanoTime() - begun;
         } while (nanos >= TestCalls.SETTINGS.slowThreshold().toNanos());
         assertThat(open.metrics.slowLog().newest(any -> true, 10))
-                .extracting(SlowRequest::requestId)
+                .extracting(entry -> entry.request().requestId())
                 .doesNotContain(id);
     }
 }

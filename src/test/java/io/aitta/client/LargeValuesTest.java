@@ -32,6 +32,21 @@ class LargeValuesTest extends SingleNodeFixture {
     }
 
     @Test
+    void aCountIncludesTheElementsOfCollections() {
+        var sharded = createTable("t", 2);
+        for (int i = 0; i < 20; i++) {
+            sharded.execute("HSET", "large:{tag}", "f" + i, text(5_000)).await();
+        }
+        sharded.set("small:{tag}", "1").await();
+
+        for (var range : List.of(KeyRange.ofPrefix("large:"), KeyRange.ofTag("tag"))) {
+            var count = sharded.count(range).await();
+            assertThat(count.bytes()).isBetween(100_000L, 100_500L);
+            assertThat(count.exact()).isTrue();
+        }
+    }
+
+    @Test
     void readsAndScansReturnWholeValuesAlsoAfterASplit() {
         var sharded = createTable("t", 1);
         var expected = new TreeMap<String, String>();

@@ -2,6 +2,7 @@ package io.aitta.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.metrics.SlowRequest.Sender;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -14,7 +15,37 @@ class SlowLogTest {
 
     private static SlowRequest request(String table, int millis) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(millis);
-        return new SlowRequest(0, "set", table, 0, "k", nanos, "ok", null, "r", "");
+        return new SlowRequest(0, "set", table, 0, "k", nanos, "ok", null, "r", "", Sender.UNKNOWN, "", "");
+    }
+
+    private static SlowRequest waiter(long endMillis, int partition, String waitedFor) {
+        return new SlowRequest(
+                endMillis, "set", "t", partition, "k", 200_000_000, "ok", null, "r", "", Sender.UNKNOWN, "", waitedFor);
+    }
+
+    @Test
+    void theWaitersOfOneSlowWriteShareAnEntry() {
+        log.add(waiter(1_000, 0, "script a"), null);
+        log.add(request("cause", 300), null);
+        for (int i = 0; i < 100; i++) {
+            log.add(waiter(1_001, 0, "script a"), null);
+        }
+
+        assertThat(log.newest(any -> true, 10))
+                .extracting(SlowLog.Entry::furtherWaiters)
+                .containsExactly(0, 100);
+    }
+
+    @Test
+    void waitersOfAnotherWriteOrPartitionOrTimeGetAnotherEntry() {
+        log.add(waiter(1_000, 0, "script a"), null);
+        log.add(waiter(1_000, 0, "script b"), null);
+        log.add(waiter(1_000, 1, "script a"), null);
+        log.add(waiter(2_000, 0, "script a"), null);
+
+        assertThat(log.newest(any -> true, 10))
+                .extracting(SlowLog.Entry::furtherWaiters)
+                .containsExactly(0, 0, 0);
     }
 
     @Test
@@ -29,7 +60,7 @@ class SlowLogTest {
             log.add(request("t", millis), null);
         }
         assertThat(log.newest(any -> true, 10))
-                .extracting(SlowRequest::nanos)
+                .extracting(entry -> entry.request().nanos())
                 .containsExactly(105_000_000L, 104_000_000L, 103_000_000L);
     }
 
@@ -38,7 +69,9 @@ class SlowLogTest {
         log.add(request("a", 101), null);
         log.add(request("b", 102), null);
         log.add(request("a", 103), null);
-        assertThat(log.newest(one -> one.table().equals("a"), 1)).containsExactly(request("a", 103));
+        assertThat(log.newest(one -> one.table().equals("a"), 1))
+                .extracting(SlowLog.Entry::request)
+                .containsExactly(request("a", 103));
         assertThat(log.newest(one -> one.table().equals("a"), 5)).hasSize(2);
     }
 }

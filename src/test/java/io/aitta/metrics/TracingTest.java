@@ -48,7 +48,19 @@ class TracingTest {
 
     private static SlowRequest request(WriteStages stages) {
         return new SlowRequest(
-                1_700_000_000_000L, "set", "users", 3, "k", 9_000_000, "NO_QUORUM", stages, "r-1", TRACE);
+                1_700_000_000_000L,
+                "set",
+                "users",
+                3,
+                "k",
+                9_000_000,
+                "NO_QUORUM",
+                stages,
+                "r-1",
+                TRACE,
+                SlowRequest.Sender.UNKNOWN,
+                "",
+                "");
     }
 
     @Test

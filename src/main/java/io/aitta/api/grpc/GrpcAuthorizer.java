@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
+import io.aitta.api.RequestContext;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.common.Exceptions;
@@ -123,6 +124,11 @@ final class GrpcAuthorizer {
         /** The caller's name; empty if the method requires no authentication. */
         String name() {
             return caller == null ? "" : caller.name();
+        }
+
+        void describeIn(RequestContext context) {
+            context.setClient(from, "");
+            context.setUser(name());
         }
 
         private Principal authenticatedCaller() {

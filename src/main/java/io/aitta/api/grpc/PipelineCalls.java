@@ -92,6 +92,7 @@ final class PipelineCalls {
     void begin(List<PipelineStage.OpenedCall> calls, GrpcAuthorizer.CallerPermissions rights, Account account) {
         long now = System.nanoTime();
         for (var opened : calls) {
+            rights.describeIn(opened.call().context);
             try {
                 begin(
                         opened.request(),

@@ -132,6 +132,7 @@ final class RpcRouter {
             if (!rpc.permission.isOpen()) {
                 stream.account().authenticated();
             }
+            rights.describeIn(context);
             call = Call.of(request, settings, context).by(rights.name());
             if (rpc.method.isClientStreaming()) {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));

@@ -254,6 +254,7 @@ final class ApiServer {
     private RequestContext context(Found found, HttpRequest request) {
         var context = new RequestContext(operations.get(found.route.name()), RequestIds.of(request), System.nanoTime());
         context.setTable(found.variable("table").toStringUtf8());
+        context.setClient(AuditLog.from(request), "");
         return context;
     }
 

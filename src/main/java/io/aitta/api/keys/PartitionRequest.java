@@ -57,6 +57,11 @@ public sealed interface PartitionRequest<R extends Message> {
             implements PartitionRequest<R> {
         @Override
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
+            call.context().countAsWrite();
+            return sendToLane(partitions, call);
+        }
+
+        private CompletionStage<R> sendToLane(PartitionAccess partitions, Call call) {
             call.context().setWrite(target.partition(), content.operation());
             call.context().setSlots(content.slots());
             var response = new CompletableFuture<PartitionAccess.Response>();
@@ -93,6 +98,7 @@ public sealed interface PartitionRequest<R extends Message> {
             implements PartitionRequest<R> {
         @Override
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
+            call.context().countAsRead();
             call.context().setKey(target.partition(), null);
             call.context().setSlots(target.slots());
             var get = ReadAttempts.of(operation.toBuilder(), level.equals(ReadLevel.STRONG));
@@ -131,6 +137,7 @@ public sealed interface PartitionRequest<R extends Message> {
             implements PartitionRequest<R> {
         @Override
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
+            call.context().countAsRead();
             call.context().setKey(target.partition(), null);
             call.context().setSlots(target.slots());
             var divided = divide.apply(target.table().slots());
@@ -165,7 +172,7 @@ public sealed interface PartitionRequest<R extends Message> {
             var read = target.write(
                     operation.toBuilder().setIsRepeatable(true).build().toByteArray());
             return new Write<>(target, read, Acknowledgement.QUORUM, Outcome.getDefaultInstance(), toResponse)
-                    .send(partitions, call);
+                    .sendToLane(partitions, call);
         }
 
         private R response(SpanningReply.Served served) {

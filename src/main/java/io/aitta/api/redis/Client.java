@@ -83,6 +83,11 @@ public final class Client extends Recipient {
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
     boolean followsRedirects;
+    // The counters of CLIENT LIST. Only the connection's thread writes them.
+    volatile long commands;
+    volatile long bytesIn;
+    volatile long bytesOut;
+
     /** Whether the client has sent a write or a script since INFO last counted keys for it. */
     boolean mayHaveWritten;
 
@@ -220,7 +225,15 @@ public final class Client extends Recipient {
         }
     }
 
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only the connection's thread writes.
+    void countBytes(int in, int out) {
+        bytesIn += in;
+        bytesOut += out;
+    }
+
+    @SuppressWarnings("NonAtomicVolatileUpdate") // Only the connection's thread writes.
     void beginCommand(Command command) {
+        commands++;
         // CLIENT CACHING holds for the next command other than CLIENT, or for the next transaction.
         var tracker = tracker();
         if (tracker != null

@@ -274,6 +274,7 @@ public final class ClientCommands {
                 + " cmd=" + (client.lastCommand == null ? "NULL" : client.lastCommand.name()) + " user="
                 + userOf(client) + " redir=" + TrackingCommands.redirectOf(client)
                 + " lib-name=" + client.library + " lib-ver=" + client.libraryVersion + " resp=" + client.protocol
+                + " tot-net-in=" + client.bytesIn + " tot-net-out=" + client.bytesOut + " tot-cmds=" + client.commands
                 + "\n";
     }
 }

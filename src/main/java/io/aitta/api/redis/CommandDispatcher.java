@@ -107,6 +107,9 @@ public final class CommandDispatcher {
 
     RequestContext context(Request request) {
         var context = new RequestContext(operations.get(request.command.name()), System.nanoTime());
+        var caller = request.client.caller;
+        context.setUser(caller == null ? "" : caller.name());
+        context.setClient(request.client.address, request.client.name());
         context.setTable(request.command.keys() == Keys.NONE ? "" : request.client.table);
         return context;
     }

@@ -372,6 +372,7 @@ public final class Connection {
         // followed the last one that was read.
         for (byte[] chunk; arguments.isEmpty() && (chunk = socket.read()) != null && !account.isClosed(); ) {
             services.statistics().add(Total.TOTAL_NET_INPUT_BYTES, chunk.length);
+            client.countBytes(chunk.length, 0);
             reader().add(chunk);
             arguments = reader().next();
         }
@@ -450,6 +451,7 @@ public final class Connection {
         if (writer().size() > 0 && socket.hasSentAll()) {
             byte[] message = writer().take(MESSAGE_BYTES);
             services.statistics().add(Total.TOTAL_NET_OUTPUT_BYTES, message.length);
+            client.countBytes(0, message.length);
             lastWriteNanos = System.nanoTime();
             socket.write(message);
         }

@@ -198,6 +198,9 @@ public final class Fragment {
 
     synchronized void onWriteReply(WriteReply reply) {
         run.context().setStages(reply);
+        if (!isRepeatable) {
+            run.context().countAsWrite();
+        }
         if (reply instanceof WriteReply.Done done) {
             outcome = done.decode();
 

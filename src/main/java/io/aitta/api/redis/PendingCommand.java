@@ -27,6 +27,9 @@ final class PendingCommand {
     @Nullable
     Command running;
 
+    /** Whether the command was queued in a transaction. The metrics then count only its EXEC, as one request. */
+    boolean isQueued;
+
     /** Whether the reply is suppressed, by CLIENT REPLY or by {@link #abandonPop}. */
     boolean isSilent;
     /** Whether the command has blocked. Its duration then depends on other clients, and is not recorded as latency. */

@@ -201,6 +201,7 @@ final class Pipeline {
         run.isSilent = client.replyMode != Client.ReplyMode.ON && !request.command.changesSubscriptions();
         runs.add(run);
         heldBytes += run.heldBytes;
+        run.isQueued = request.isQueued;
         if (rejection == null) {
             begin(run, requireNonNull(plan));
         } else {
@@ -238,6 +239,10 @@ final class Pipeline {
         }
         for (Fragment fragment : plan.fragments()) {
             fragment.run = run;
+            if (!isContinued && fragment.request.getTransaction()) {
+                run.context().setTable(fragment.table.name());
+                run.context().countAsRead();
+            }
             fragment.joinsOtherPartitions = fragment.isRead() && client.levelOfKeyReads() == ReadLevel.STRONG;
             fragment.isAttempt = services.fragments().choosesAttempt(fragment);
             if (fragment.mayWrite() && !ReadAttempts.mayBeStale(fragment.request)) {
@@ -384,7 +389,7 @@ final class Pipeline {
         responded(run, reply);
         if (run.hasBlocked) {
             dispatch.recorder.blockedDone(run.context());
-        } else {
+        } else if (!run.isQueued) {
             dispatch.recorder.done(run.context());
         }
     }

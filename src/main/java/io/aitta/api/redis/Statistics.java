@@ -10,6 +10,8 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.regex.Pattern;
+import org.HdrHistogram.AtomicHistogram;
+import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +26,9 @@ public final class Statistics {
     private static final Pattern ERROR_CODE = Pattern.compile("[A-Z_]{1,32}(?= )");
 
     private static final int MAX_ERROR_CODES = 128;
+
+    /** A longer command counts with this duration in INFO latencystats. */
+    private static final long MAX_LATENCY_MICROS = 60_000_000;
 
     /** The counters of the Stats section. In lower case, their names are the field names in INFO. */
     public enum Total {
@@ -42,6 +47,18 @@ public final class Statistics {
         final LongAdder nanos = new LongAdder();
         final LongAdder rejected = new LongAdder();
         final LongAdder failed = new LongAdder();
+
+        /** In microseconds, with two significant digits: 20 KiB. */
+        final Histogram latency = new AtomicHistogram(MAX_LATENCY_MICROS, 2);
+
+        String percentiles() {
+            return String.format(
+                    Locale.ROOT,
+                    "p50=%d.000,p99=%d.000,p99.9=%d.000",
+                    latency.getValueAtPercentile(50),
+                    latency.getValueAtPercentile(99),
+                    latency.getValueAtPercentile(99.9));
+        }
 
         @Override
         public String toString() {
@@ -83,11 +100,18 @@ public final class Statistics {
         }
     }
 
-    /** Counts a command that has passed the checks of its arity, permissions and quota, and has completed. */
+    /**
+     * Counts a command that has passed the checks of its arity, permissions and quota, and has completed.
+     *
+     * @param nanos 0 if the command has no duration of its own, because it has blocked or was part of a transaction
+     */
     void completed(Command command, long nanos, Reply reply) {
         var calls = callsOf(command);
         calls.count.increment();
         calls.nanos.add(nanos);
+        if (nanos > 0) {
+            calls.latency.recordValue(Math.min(nanos / 1000, MAX_LATENCY_MICROS));
+        }
         if (reply instanceof Reply.Failure) {
             calls.failed.increment();
         }
@@ -133,6 +157,16 @@ public final class Statistics {
     public Map<String, Object> commands() {
         var lines = new TreeMap<String, Object>();
         commands.forEach((name, calls) -> lines.put("cmdstat_" + name, calls));
+        return lines;
+    }
+
+    public Map<String, Object> latencies() {
+        var lines = new TreeMap<String, Object>();
+        commands.forEach((name, calls) -> {
+            if (calls.latency.getTotalCount() > 0) {
+                lines.put("latency_percentiles_usec_" + name, calls.percentiles());
+            }
+        });
         return lines;
     }
 

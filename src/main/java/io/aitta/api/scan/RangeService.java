@@ -8,8 +8,10 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.api.keys.RequestValidator;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.Selection;
 import io.aitta.partition.replica.requests.PartitionAccess;
 import io.aitta.partition.replica.requests.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
@@ -64,21 +66,41 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
                 ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
         var reader = new SlotReader(partitions, routing, table, freshness);
         var counted = part.tag() == null
-                ? reader.count(part.span(), call.deadlineNanos()).thenApply(total -> CountResponse.newBuilder()
-                        .setKeys(total.keys())
-                        .setBytes(total.bytes())
-                        .setExact(total.exact()))
-                : countTagged(new TaggedKeys(reader, part, call));
+                ? reader.count(Selection.of(part.span()).sizingElements(), call.deadlineNanos())
+                        .thenApply(total -> CountResponse.newBuilder()
+                                .setKeys(total.keys())
+                                .setBytes(total.bytes())
+                                .setExact(total.exact()))
+                : countTagged(
+                        new TaggedKeys(reader, part, call),
+                        new SlotReader(partitions, routing, table, freshness),
+                        call);
         return counted.thenApply(total ->
                 total.setHeader(routing.now().header(reader.takePositions())).build());
     }
 
-    /** Counts the keys one by one, because there is no estimate for a hash tag. */
-    private static CompletionStage<CountResponse.Builder> countTagged(TaggedKeys keys) {
+    /**
+     * Counts the keys one by one, because there is no estimate for a hash tag.
+     *
+     * @param sizes reads the size of each collection, of which a scan has only the header
+     */
+    private static CompletionStage<CountResponse.Builder> countTagged(TaggedKeys keys, SlotReader sizes, Call call) {
         var total = CountResponse.newBuilder().setExact(true);
         return keys.visit(false, rows -> {
-                    rows.forEach(row -> total.setKeys(total.getKeys() + 1).setBytes(total.getBytes() + row.bytes()));
-                    return CompletableFuture.completedFuture(null);
+                    CompletionStage<Void> sized = CompletableFuture.completedFuture(null);
+                    total.setKeys(total.getKeys() + rows.size());
+                    for (var row : rows) {
+                        var key = new Selection(
+                                KeySpan.ofKey(row.key()),
+                                SlotRange.ofKey(row.key().toByteArray()),
+                                false);
+                        sized = row.value().fields() == 0
+                                ? sized.thenRun(() -> total.setBytes(total.getBytes() + row.bytes()))
+                                : sized.thenCompose(previous -> sizes.count(key.sizingElements(), call.deadlineNanos()))
+                                        .thenAccept(size -> total.setBytes(total.getBytes() + size.bytes())
+                                                .setExact(total.getExact() && size.exact()));
+                    }
+                    return sized;
                 })
                 .thenApply(done -> total);
     }

@@ -148,13 +148,18 @@ public final class SlotReader {
                         (all, next) -> all.thenCombine(next, Boolean::logicalAnd));
     }
 
-    /** Adds up the estimates of all partitions. */
+    /** Adds up the estimates of all partitions. Their bytes leave out the elements of collections. */
     public CompletionStage<Estimate> count(KeySpan span, long deadlineNanos) {
+        return count(Selection.of(span), deadlineNanos);
+    }
+
+    /** Adds up the estimates of the partitions that have the selected slots. */
+    CompletionStage<Estimate> count(Selection keys, long deadlineNanos) {
         var total = new AtomicReference<>(Estimate.EMPTY);
         Attempt count = share -> partitions
                 .count(
                         table.id(share.partition),
-                        new Selection(span, share.slots, false),
+                        new Selection(keys.span(), share.slots, false, false, keys.sizesElements()),
                         freshness.in(table).of(share.partition),
                         deadlineNanos)
                 .thenApply(reply -> {
@@ -164,7 +169,7 @@ public final class SlotReader {
                     }
                     return isServed(reply);
                 });
-        return forEach(span.slots(), deadlineNanos, count).thenApply(done -> total.get());
+        return forEach(keys.slots(), deadlineNanos, count).thenApply(done -> total.get());
     }
 
     /**

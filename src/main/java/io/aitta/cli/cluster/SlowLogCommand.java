@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import com.google.common.base.Ascii;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
@@ -26,8 +27,12 @@ import picocli.CommandLine.Option;
             "Prints the last slow requests, the newest first, hot keys, and what crosses partitions.",
             "The settings aitta.slow-log of a node say which requests count as slow, and how many it "
                     + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
-                    + "(waiting for the binlog), JOURNAL (write and fsync), REPLICATION (until a majority has "
-                    + "it) and APPLY (writing to the store). The rest is the time between nodes.",
+                    + "(waiting for other writes and the binlog), EXECUTION (of the command or script, from 1 ms), "
+                    + "JOURNAL (write and fsync), REPLICATION (until a majority has "
+                    + "it) and APPLY (writing to the store). The rest is waiting at the node that received "
+                    + "the request, and the time between nodes.",
+            "WAITED FOR names a slow write that has held up the partition. The requests of a node that have "
+                    + "waited for the same write share one line.",
             "Requests that crossed partitions are shown as TABLE/coordinator.",
             "--table prints only requests to one table, --node only those that one node received."
         },
@@ -75,18 +80,29 @@ final class SlowLogCommand extends AdminCliCommand {
         return new TextTable<SlowRequest>()
                 .column("TIME", one -> Instant.ofEpochMilli(one.getWallTimeMillis()))
                 .column("NODE", SlowRequest::getNode)
-                .column("OPERATION", SlowRequest::getOperation)
+                .column("CLIENT", SlowRequest::getClient)
+                .column("USER", SlowRequest::getUser)
+                .column("OPERATION", one -> (one.getOperation() + " " + Ascii.truncate(one.getScript(), 8, "")).strip())
                 .column(
                         "TABLE",
                         one -> one.getTable() + (one.hasPartition() ? "/" + PartitionId.label(one.getPartition()) : ""))
                 .column("KEY", SlowRequest::getKey)
                 .column("MS", one -> millis(one.getMillis()))
                 .column("QUEUE", stage(WriteStages::getQueueMillis))
+                .column(
+                        "EXECUTION",
+                        one -> one.getStages().getExecutionMillis() > 0
+                                ? millis(one.getStages().getExecutionMillis())
+                                : "")
                 .column("JOURNAL", stage(WriteStages::getJournalMillis))
                 .column("REPLICATION", stage(WriteStages::getReplicationMillis))
                 .column("APPLY", stage(WriteStages::getApplyMillis))
                 .column("OUTCOME", SlowRequest::getOutcome)
                 .column("REQUEST", SlowRequest::getRequestId)
+                .column(
+                        "WAITED FOR",
+                        one -> one.getWaitedFor()
+                                + (one.getFurtherWaiters() == 0 ? "" : ", as did " + one.getFurtherWaiters() + " more"))
                 .of(requests);
     }
 

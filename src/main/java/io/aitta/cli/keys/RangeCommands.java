@@ -189,7 +189,8 @@ final class RangeCommands {
             description = {
                 "Prints the number and size of the keys in a table or in a range.",
                 "The form is 'KEYS keys, BYTES bytes', after 'about' if it is an estimate. The size is that "
-                        + "of keys and values, without overhead and replicas. With --tag the count is exact."
+                        + "of keys, values and the elements of collections, before compression and without replicas. "
+                        + "With --tag the number of keys is exact."
             },
             footerHeading = "JSON: {\"keys\",\"bytes\",\"exact\"}",
             footer = {"  aitta count", "  aitta -t users count --prefix user:", "  aitta -o json count | jq .keys"})

@@ -251,7 +251,11 @@ public final class RowLayout {
         return rowKey;
     }
 
-    private static byte[] fieldsEnd(int bucket, KeySpan span) {
+    public static byte[] fieldsStart(int bucket, KeySpan span) {
+        return row(bucket, FIELD, FieldKey.boundOf(span.from()));
+    }
+
+    public static byte[] fieldsEnd(int bucket, KeySpan span) {
         return span.to().isEmpty() ? end(bucket, FIELD) : row(bucket, FIELD, FieldKey.boundOf(span.to()));
     }
 

@@ -1,5 +1,7 @@
 package io.aitta.partition.replica;
 
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WriteDelay;
 import io.aitta.metrics.ReplicaMetrics;
@@ -24,16 +26,38 @@ import org.jspecify.annotations.Nullable;
  * actor has terminated.
  */
 public final class InFlightWrites {
-    /** A response includes its {@link WriteStages} only if the write took at least this long. */
+    /** A response includes its {@link WriteStages} only if the write took at least this long, or has a slow neighbor. */
     private static final long REPORT_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    /** A write that runs for this long is named to the writes that wait for it. */
+    private static final long SLOW_EXECUTION_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    /**
+     * The writes that have waited at their nodes arrive in later batches. Only their nodes know how long they have waited,
+     * so all writes are told about a slow execution for this long.
+     */
+    private static final long SLOW_REPORT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private static final int SHOWN_KEY_BYTES = 80;
+
+    /** @param endedNanos when its entry was proposed */
+    private record SlowExecution(String operation, ByteString key, long nanos, long endedNanos) {}
 
     /**
      * @param writes the writes that get their response when the entry is committed
      * @param sinceNanos when the first of the writes arrived
      * @param proposedNanos when the writes were proposed
      * @param acceptedNanos when the writes were in the binlog
+     * @param slowest the longest recent execution when the writes were proposed; null if none was slow
      */
-    private record Batch(Term term, List<Evaluated> writes, long sinceNanos, long proposedNanos, long acceptedNanos) {}
+    private record Batch(
+            Term term,
+            List<Evaluated> writes,
+            long sinceNanos,
+            long proposedNanos,
+            long acceptedNanos,
+            List<Evaluator.Timed> timed,
+            @Nullable SlowExecution slowest) {}
 
     private final LongSupplier nanos;
     private final ReplicaMetrics metrics;
@@ -42,6 +66,8 @@ public final class InFlightWrites {
     private List<Evaluated> proposed = List.of();
 
     private List<Write> rest = List.of();
+    private List<Evaluator.Timed> proposedTimes = List.of();
+    private @Nullable SlowExecution slowest;
     private long proposedNanos;
     private long applyingNanos;
     private long begun;
@@ -57,7 +83,26 @@ public final class InFlightWrites {
         proposed = proposal.writes();
         rest = proposal.rest();
         proposedNanos = nanos.getAsLong();
+        proposedTimes = proposal.timed();
+        updateSlowest();
         begun++;
+    }
+
+    private void updateSlowest() {
+        if (slowest != null && proposedNanos - slowest.endedNanos() > SLOW_REPORT_NANOS) {
+            slowest = null;
+        }
+        for (var timed : proposedTimes) {
+            // An earlier execution loses weight with its age, because fewer and fewer writes have waited for it.
+            long toExceed = slowest == null ? 0 : slowest.nanos() - (proposedNanos - slowest.endedNanos());
+            if (timed.nanos() >= Math.max(SLOW_EXECUTION_NANOS, toExceed)) {
+                var key = Operations.firstKeyOf(timed.operation()).orElse(ByteString.EMPTY);
+                // A copy, because the key may be a view of a large operation.
+                var shown = ByteString.copyFrom(
+                        key.substring(0, Math.min(key.size(), SHOWN_KEY_BYTES)).toByteArray());
+                slowest = new SlowExecution(Operations.nameOf(timed.operation()), shown, timed.nanos(), proposedNanos);
+            }
+        }
     }
 
     /** Records that a whole batch is being returned to the replica. */
@@ -96,7 +141,7 @@ public final class InFlightWrites {
             }
             // A FAST write that is rejected waits for the commit, so that the client sees the rejection.
             if (write.write().fast() && write.outcomes().stream().noneMatch(Operations::isRejection)) {
-                write.respond(index.value(), null);
+                write.respond(index.value(), null, List.of());
             } else {
                 awaitingCommit.add(write);
             }
@@ -109,7 +154,10 @@ public final class InFlightWrites {
             cutOff.clear();
         }
         long since = writes.isEmpty() ? proposedNanos : writes.get(0).sinceNanos();
-        batches.put(index, new Batch(term, awaitingCommit, since, proposedNanos, nanos.getAsLong()));
+        batches.put(
+                index,
+                new Batch(term, awaitingCommit, since, proposedNanos, nanos.getAsLong(), proposedTimes, slowest));
+        proposedTimes = List.of();
         return operations;
     }
 
@@ -127,7 +175,7 @@ public final class InFlightWrites {
         if (batch != null && batch.term().equals(term)) {
             batches.remove(index);
             var stages = stages(batch);
-            batch.writes().forEach(write -> write.respond(index.value(), stages));
+            batch.writes().forEach(write -> write.respond(index.value(), stages, batch.timed()));
         } else if (batch != null) {
             rejectDisplaced(index, batch.term());
         }
@@ -151,13 +199,25 @@ public final class InFlightWrites {
         if (batch.writes().isEmpty()) {
             return null;
         }
+        long now = nanos.getAsLong();
+        var slow = batch.slowest();
         var stages = new WriteStages(
                 batch.proposedNanos() - batch.sinceNanos(),
+                0,
                 batch.acceptedNanos() - batch.proposedNanos(),
                 Math.max(0, applyingNanos - batch.acceptedNanos()),
-                nanos.getAsLong() - applyingNanos);
-        metrics.committed(stages);
-        return stages.totalNanos() >= REPORT_THRESHOLD_NANOS ? stages : null;
+                now - applyingNanos,
+                slow == null
+                        ? null
+                        : new WriteStages.SlowWrite(
+                                slow.operation(), slow.key(), slow.nanos(), now - slow.endedNanos()));
+        metrics.committed(
+                batch.timed().isEmpty()
+                        ? stages
+                        : stages.withExecution(batch.timed().stream()
+                                .mapToLong(Evaluator.Timed::nanos)
+                                .sum()));
+        return stages.totalNanos() >= REPORT_THRESHOLD_NANOS || slow != null ? stages : null;
     }
 
     /**
@@ -175,6 +235,7 @@ public final class InFlightWrites {
     void respondAllUnknown(String message) {
         respondUnknown(proposed, message);
         proposed = List.of();
+        proposedTimes = List.of();
         batches.values().forEach(batch -> respondUnknown(batch.writes(), message));
         batches.clear();
     }

@@ -1,12 +1,15 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
+import io.aitta.kv.Evaluator;
 import io.aitta.kv.rows.DecodedEntry;
 import io.aitta.metrics.WriteStages;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -26,8 +29,17 @@ interface Proposer {
      * @param outcomes the outcomes of the operations that were evaluated, which are a prefix of the write's operations
      */
     record Evaluated(Replica.Write write, long sinceNanos, List<byte[]> outcomes) {
-        void respond(long index, @Nullable WriteStages stages) {
-            write.replyTo().tell(new Replica.Written(write.correlation(), index, outcomes, stages));
+        /** @param timed of the whole entry */
+        void respond(long index, @Nullable WriteStages stages, List<Evaluator.Timed> timed) {
+            Map<Integer, Long> executionNanos = stages == null || timed.isEmpty() ? Map.of() : new HashMap<>();
+            for (int i = 0; stages != null && i < timed.size(); i++) {
+                // Arrays are equal only to themselves.
+                int position = write.operations().indexOf(timed.get(i).operation());
+                if (position >= 0) {
+                    executionNanos.put(position, timed.get(i).nanos());
+                }
+            }
+            write.replyTo().tell(new Replica.Written(write.correlation(), index, outcomes, stages, executionNanos));
         }
     }
 
@@ -37,8 +49,18 @@ interface Proposer {
      * @param entry the serialized effects; null if the batch had only polls, and there is nothing to tell them yet
      * @param rest the writes that were not evaluated, because they did not fit into the entry
      * @param expiredKeys the number of expired keys that the entry removes
+     * @param timed see {@link Evaluator.Result#timed}
      */
-    record Proposal(byte @Nullable [] entry, List<Evaluated> writes, List<Replica.Write> rest, int expiredKeys) {}
+    record Proposal(
+            byte @Nullable [] entry,
+            List<Evaluated> writes,
+            List<Replica.Write> rest,
+            int expiredKeys,
+            List<Evaluator.Timed> timed) {
+        public Proposal(byte @Nullable [] entry, List<Evaluated> writes, List<Replica.Write> rest, int expiredKeys) {
+            this(entry, writes, rest, expiredKeys, List.of());
+        }
+    }
 
     /**
      * Whether a primary may evaluate. A new primary must first apply its whole log, or it would miss the effects of the

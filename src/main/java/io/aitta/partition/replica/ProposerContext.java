@@ -69,7 +69,11 @@ final class ProposerContext {
             writes.get(next++).reject(ErrorReason.OVERLOADED, WorkMemory.Exhausted.MESSAGE);
         }
         return new Proposer.Proposal(
-                result.entry(), evaluated, List.copyOf(writes.subList(next, writes.size())), result.expiredKeys());
+                result.entry(),
+                evaluated,
+                List.copyOf(writes.subList(next, writes.size())),
+                result.expiredKeys(),
+                result.timed());
     }
 
     /** Sends the replica a harmless write, the removal of at most one expired key, so that an entry is evaluated. */

@@ -24,6 +24,7 @@ import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -235,9 +236,25 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * The outcomes of a prefix of a write's operations, at least one. The remaining operations have had no effect.
      *
      * @param stages how long each stage of the entry took, for slow writes; otherwise null
+     * @param executionNanos by position, for the operations whose execution was long enough to report
      */
-    public record Written(long correlation, long index, List<byte[]> outcomes, @Nullable WriteStages stages)
-            implements Response {}
+    public record Written(
+            long correlation,
+            long index,
+            List<byte[]> outcomes,
+            @Nullable WriteStages stages,
+            Map<Integer, Long> executionNanos)
+            implements Response {
+        public Written(long correlation, long index, List<byte[]> outcomes, @Nullable WriteStages stages) {
+            this(correlation, index, outcomes, stages, Map.of());
+        }
+
+        /** The stages of the operation at a position; null if the write was too fast to report them. */
+        public @Nullable WriteStages stagesOf(int position) {
+            Long nanos = executionNanos.isEmpty() ? null : executionNanos.get(position);
+            return stages == null || nanos == null ? stages : stages.withExecution(nanos);
+        }
+    }
 
     /**
      * The outcomes of all reads, or of a prefix of them: see {@link ReadGate#readFirst}.

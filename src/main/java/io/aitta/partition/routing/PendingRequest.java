@@ -288,7 +288,7 @@ abstract class PendingRequest {
             for (byte[] outcome : written.outcomes()) {
                 replies.add(
                         isCommitted
-                                ? new WriteReply.Done(outcome, written.index(), written.stages())
+                                ? new WriteReply.Done(outcome, written.index(), written.stagesOf(replies.size()))
                                 : new WriteReply.Ordered(written.index()));
             }
             then.accept(replies);

@@ -1,14 +1,19 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.protobuf.ByteString;
 import io.aitta.kv.rows.Chunks;
 import io.aitta.kv.rows.Expiry;
-import io.aitta.kv.rows.KeySpan;
+import io.aitta.kv.rows.FieldKey;
 import io.aitta.kv.rows.RowLayout;
 import io.aitta.kv.rows.Selection;
+import io.aitta.kv.rows.SlotRanges;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.function.IntFunction;
 import org.rocksdb.RocksDBException;
 
 /**
@@ -17,12 +22,17 @@ import org.rocksdb.RocksDBException;
  * average size of the counted rows. For memtables, RocksDB estimates the number of rows, with an error of a fifth or
  * more for any range. Each bucket is estimated separately, so these errors largely cancel each other out.
  *
+ * <p>The elements of collections are counted in the same way, in a second pass.
+ *
  * <p>The error is typically below 5 % if keys and values have about the same size everywhere. Overwritten, removed and
  * expired rows count until they are compacted, so after many such writes the estimate may be several times too high.
  */
 final class SpanEstimate {
     /** The maximum number of rows that are counted one by one. */
     static final int COUNTED = 10_000;
+
+    /** Large elements are counted one by one only up to this size in all. */
+    private static final int COUNTED_ELEMENT_BYTES = 16 << 20;
 
     /** The bytes that RocksDB stores in addition to each row's key. */
     private static final int ROW_OVERHEAD = Long.BYTES;
@@ -36,6 +46,8 @@ final class SpanEstimate {
             throws RocksDBException {
         long keys = 0;
         long bytes = 0;
+        long chunkedBytes = 0;
+        var collections = new HashSet<ByteString>();
         long expiring = 0;
         double ttlMillis = 0;
         long rowBytes = 0;
@@ -47,7 +59,12 @@ final class SpanEstimate {
             byte[] key = snapshot.rowKey();
             firstBucket = Math.min(firstBucket, RowLayout.bucketOf(key));
             if (looked == COUNTED) {
-                var parts = parts(snapshot, selection.span(), firstBucket, scan.lastBucket());
+                var parts = parts(
+                        snapshot,
+                        firstBucket,
+                        scan.lastBucket(),
+                        bucket -> RowLayout.valuesStart(bucket, selection.span()),
+                        bucket -> RowLayout.valuesEnd(bucket, selection.span()));
                 int seen = RowLayout.bucketOf(key) - firstBucket + 1;
                 times = extrapolationFactor(engine, parts, seen, (double) rowBytes / COUNTED);
                 isExact = false;
@@ -58,37 +75,94 @@ final class SpanEstimate {
             var stored = Rows.parse(StoredValue.parser(), value);
             if (!Expiry.isExpired(stored, nowMillis)) {
                 keys++;
-                long size = Chunks.isLargeBitmap(stored) ? Chunks.storedBytes(stored) : Chunks.length(stored);
-                bytes += key.length - RowLayout.PREFIX_BYTES + size;
+                bytes += key.length
+                        - RowLayout.PREFIX_BYTES
+                        + stored.getPackedRows().size();
+                if (Chunks.isChunked(stored)) {
+                    chunkedBytes += Chunks.isLargeBitmap(stored) ? Chunks.storedBytes(stored) : Chunks.length(stored);
+                } else if (stored.getFields() == 0) {
+                    bytes += stored.getValue().size();
+                } else if (selection.sizesElements()) {
+                    collections.add(RowLayout.keyIn(key));
+                }
             }
             if (stored.getExpiresAtMillis() > nowMillis) {
                 expiring++;
                 ttlMillis += stored.getExpiresAtMillis() - nowMillis;
             }
         }
+        double outsideRowsOfKeys = chunkedBytes * times;
+        if (selection.sizesElements() && !(isExact && collections.isEmpty())) {
+            var elements = elementsOf(engine, snapshot, selection, collections);
+            isExact &= elements.isExact();
+            outsideRowsOfKeys = isExact ? chunkedBytes + elements.ofKnownCollections() : elements.all();
+        }
         return new ReplicaStore.Estimate(
                 Math.round(keys * times),
-                Math.round(bytes * times),
+                Math.round(bytes * times + outsideRowsOfKeys),
                 Math.round(expiring * times),
                 Math.round(ttlMillis / Math.max(1, expiring)),
                 isExact);
     }
 
     /**
-     * The span's key range in each bucket. The range that contains the snapshot's current row is split in two at that
+     * The size of the rows of elements, without the keys of their collections.
+     *
+     * @param all includes the chunks of strings, and collections that have expired
+     * @param ofKnownCollections meaningful only if the size is exact
+     */
+    private record ElementBytes(double all, long ofKnownCollections, boolean isExact) {}
+
+    private static ElementBytes elementsOf(
+            Engine engine, RowSnapshot snapshot, Selection selection, Set<ByteString> collections)
+            throws RocksDBException {
+        var owned = SlotRanges.of(snapshot.applyState());
+        int firstBucket = Math.max(owned.firstBucket(), selection.slots().firstBucket());
+        int lastBucket = Math.min(owned.lastBucket(), selection.slots().lastBucket());
+        IntFunction<byte[]> start = bucket -> RowLayout.fieldsStart(bucket, selection.span());
+        IntFunction<byte[]> end = bucket -> RowLayout.fieldsEnd(bucket, selection.span());
+        long all = 0;
+        long known = 0;
+        long rows = 0;
+        long rowBytes = 0;
+        for (int bucket = firstBucket; bucket <= lastBucket; bucket++) {
+            byte[] to = end.apply(bucket);
+            for (snapshot.seek(start.apply(bucket));
+                    snapshot.isAtRow() && Arrays.compareUnsigned(snapshot.rowKey(), to) < 0;
+                    snapshot.next()) {
+                if (rows == COUNTED || rowBytes >= COUNTED_ELEMENT_BYTES) {
+                    var parts = parts(snapshot, firstBucket, lastBucket, start, end);
+                    double times =
+                            extrapolationFactor(engine, parts, bucket - firstBucket + 1, (double) rowBytes / rows);
+                    return new ElementBytes(all * times, known, false);
+                }
+                var field = FieldKey.of(RowLayout.keyIn(snapshot.rowKey()));
+                int valueBytes = snapshot.valueLength();
+                rows++;
+                rowBytes += RowKeys.DATA_ID_BYTES + snapshot.rowKey().length + ROW_OVERHEAD + valueBytes;
+                all += field.name().size() + valueBytes;
+                known += collections.contains(field.key()) ? field.name().size() + valueBytes : 0;
+            }
+        }
+        return new ElementBytes(all, known, true);
+    }
+
+    /**
+     * The range of rows in each bucket. The range that contains the snapshot's current row is split in two at that
      * row, to separate the counted rows from the others.
      */
-    private static List<RowKeys.Range> parts(RowSnapshot snapshot, KeySpan span, int firstBucket, int lastBucket) {
+    private static List<RowKeys.Range> parts(
+            RowSnapshot snapshot, int firstBucket, int lastBucket, IntFunction<byte[]> start, IntFunction<byte[]> end) {
         int dataId = snapshot.applyState().getDataId();
         var parts = new ArrayList<RowKeys.Range>();
         for (int bucket = firstBucket; bucket <= lastBucket; bucket++) {
-            byte[] from = RowKeys.row(dataId, RowLayout.valuesStart(bucket, span));
+            byte[] from = RowKeys.row(dataId, start.apply(bucket));
             if (bucket == RowLayout.bucketOf(snapshot.rowKey())) {
                 byte[] current = RowKeys.row(dataId, snapshot.rowKey());
                 parts.add(new RowKeys.Range(from, current));
                 from = current;
             }
-            parts.add(new RowKeys.Range(from, RowKeys.row(dataId, RowLayout.valuesEnd(bucket, span))));
+            parts.add(new RowKeys.Range(from, RowKeys.row(dataId, end.apply(bucket))));
         }
         return parts;
     }

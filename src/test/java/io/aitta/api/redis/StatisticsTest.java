@@ -78,6 +78,31 @@ class StatisticsTest extends RedisNodeFixture {
     }
 
     @Test
+    void latenciesAreReportedForCommandsThatHaveADurationOfTheirOwn() {
+        run("GET k", "MULTI", "INCR n", "EXEC");
+
+        var latencies = info("latencystats");
+
+        assertThat(latencies)
+                .containsKey("latency_percentiles_usec_exec")
+                .doesNotContainKey("latency_percentiles_usec_incr");
+        assertThat(latencies.get("latency_percentiles_usec_get")).matches("p50=([1-9]\\d*\\.000),p99=\\1,p99.9=\\1");
+        assertThat(info("default")).doesNotContainKey("latency_percentiles_usec_get");
+    }
+
+    @Test
+    void eachClientHasItsOwnCounters() {
+        try (var other = new RespClient(aitta.redisAddress())) {
+            other.call("PING");
+            int bytesIn = "*1\r\n$4\r\nPING\r\n*2\r\n$6\r\nCLIENT\r\n$4\r\nINFO\r\n".length();
+
+            assertThat(other.call("CLIENT", "INFO"))
+                    .asString()
+                    .contains("tot-net-in=" + bytesIn + " tot-net-out=7 tot-cmds=2");
+        }
+    }
+
+    @Test
     void trafficIsCountedInBytes() {
         assertThat(info("stats"))
                 .containsEntry("total_net_input_bytes", "" + "*2\r\n$4\r\nINFO\r\n$5\r\nstats\r\n".length())
@@ -107,7 +132,7 @@ class StatisticsTest extends RedisNodeFixture {
 
     @Test
     void theSlowLogHasTheNewestCommandsWithShortenedArguments() {
-        run("CLIENT SETNAME me", "CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 3");
+        run("CLIENT SETNAME me", "CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 2");
         run("GET dropped");
         run("MULTI", "INCR n", "EXEC", "CONFIG SET slowlog-max-len 10", "SET k " + "v".repeat(130));
         run("CONFIG SET slowlog-log-slower-than -1");

@@ -154,8 +154,13 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setOutcome("ok")
                                 .setStages(WriteStages.newBuilder()
                                         .setQueueMillis(1)
+                                        .setExecutionMillis(20)
                                         .setJournalMillis(99.96))
-                                .setRequestId("r-1"))
+                                .setRequestId("r-1")
+                                .setClient("10.0.0.7:5 web")
+                                .setUser("shop")
+                                .setWaitedFor("script 1a")
+                                .setFurtherWaiters(2))
                         .addRequests(SlowRequest.newBuilder()
                                 .setWallTimeMillis(1_700_000_000_000L)
                                 .setNode("n2")
@@ -167,9 +172,9 @@ class InfoCommandsTest extends SingleNodeFixture {
         shell.run("slow-log")
                 .prints(
                         """
-                        TIME                      NODE  OPERATION  TABLE    KEY  MS     QUEUE  JOURNAL  REPLICATION  APPLY  OUTCOME     REQUEST
-                        2023-11-14T22:13:20.123Z  n1    set        users/3  k    123.5  1.0    100.0    0.0          0.0    ok          r-1
-                        2023-11-14T22:13:20Z      n2    multi_get  users    -    101.0  -      -        -            -      NO_PRIMARY  -
+                        TIME                      NODE  CLIENT          USER  OPERATION  TABLE    KEY  MS     QUEUE  EXECUTION  JOURNAL  REPLICATION  APPLY  OUTCOME     REQUEST  WAITED FOR
+                        2023-11-14T22:13:20.123Z  n1    10.0.0.7:5 web  shop  set        users/3  k    123.5  1.0    20.0       100.0    0.0          0.0    ok          r-1      script 1a, as did 2 more
+                        2023-11-14T22:13:20Z      n2    -               -     multi_get  users    -    101.0  -      -          -        -            -      NO_PRIMARY  -        -
                         """);
         var json =
                 new ObjectMapper().readTree(shell.run("-o", "json", "slow-log").out());

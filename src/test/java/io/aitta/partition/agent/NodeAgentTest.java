@@ -152,7 +152,20 @@ class NodeAgentTest {
 
     @Test
     void aNodeReportsItsSlowRequests() {
-        var slow = new SlowRequest(1, "set", "t", 0, "k", 200_000_000, "ok", new WriteStages(1, 2, 3, 4), "id", "");
+        var slow = new SlowRequest(
+                1,
+                "set",
+                "t",
+                0,
+                "k",
+                200_000_000,
+                "ok",
+                new WriteStages(1, 2, 3, 4),
+                "id",
+                "",
+                SlowRequest.Sender.UNKNOWN,
+                "",
+                "");
         n2.metrics.slowLog().add(slow, null);
         var query = NodeQuery.newBuilder();
         query.getSlowLogBuilder().setTable("t").setLimit(10);

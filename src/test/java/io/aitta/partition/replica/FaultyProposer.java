@@ -80,7 +80,7 @@ final class FaultyProposer extends PartitionProposer {
     private void reportFailedConditions(Proposal proposal) {
         for (var write : proposal.writes()) {
             if (write.outcomes().stream().allMatch(FaultyProposer::isFailedCondition)) {
-                write.respond(local.appliedIndex(), null);
+                write.respond(local.appliedIndex(), null, List.of());
             }
         }
     }

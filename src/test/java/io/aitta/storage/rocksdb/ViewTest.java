@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Commands;
 import io.aitta.kv.Operations;
 import io.aitta.kv.rows.KeySpan;
 import io.aitta.kv.rows.Selection;
@@ -210,6 +211,43 @@ class ViewTest {
             assertThat((double) all.bytes() / all.keys()).isBetween(111.0, 113.0);
             var half = estimate(Selection.of(span("key-00030000", "")), 1);
             assertThat((double) half.keys()).isBetween(keys * 0.42, keys * 0.58);
+        }
+    }
+
+    @Test
+    void theElementsOfCollectionsCountIfTheyAreAskedFor() {
+        String value = "x".repeat(1000);
+        apply(replica, Commands.write("hset", "small", "f", "12345"), set("string", "x".repeat(40_000)));
+        IntStream.range(0, 50).forEach(i -> apply(replica, Commands.write("hset", "large", "f" + i, value)));
+
+        var large = estimate(Selection.of(span("large", "m")).sizingElements(), 1);
+        var all = estimate(Selection.of(KeySpan.ALL).sizingElements(), 1);
+
+        assertThat(large.bytes()).isBetween(50_000L, 51_000L);
+        assertThat(all.bytes() - large.bytes()).isBetween(40_017L, 40_040L);
+        assertThat(all.exact()).isTrue();
+        assertThat(estimate(Selection.of(span("large", "m")), 1).bytes()).isEqualTo("large".length());
+    }
+
+    @Test
+    void manyElementsAreEstimatedWhetherInMemoryOrOnDisk() {
+        var random = new java.util.Random(3);
+        for (int hash = 0; hash < 60; hash++) {
+            var command = new ArrayList<Object>(List.of("hset", "h" + hash));
+            for (int field = 1000; field < 2000; field++) {
+                command.addAll(List.of(field, new java.math.BigInteger(500, random).toString(36)));
+            }
+            apply(replica, Commands.write(command.toArray()));
+        }
+        for (boolean flushed : new boolean[] {false, true}) {
+            if (flushed) {
+                store.flush();
+            }
+            var all = estimate(Selection.of(KeySpan.ALL).sizingElements(), 1);
+
+            assertThat(all.exact()).isFalse();
+            assertThat(all.keys()).isEqualTo(60);
+            assertThat(all.bytes() / 60_000.0).as("bytes of each field").isBetween(85.0, 125.0);
         }
     }
 

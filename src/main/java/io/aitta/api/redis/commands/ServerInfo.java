@@ -32,6 +32,7 @@ import java.util.stream.Stream;
  */
 final class ServerInfo {
     private static final Set<String> ALL = Set.of("ALL", "EVERYTHING");
+    private static final Set<String> NOT_BY_DEFAULT = Set.of("Commandstats", "Latencystats");
 
     /**
      * How long INFO waits for the primaries' key counts before it asks any replica. Health checks and connecting
@@ -73,6 +74,7 @@ final class ServerInfo {
         }
         section("Commandstats", request.services.statistics()::commands);
         section("Errorstats", request.services.statistics()::errors);
+        section("Latencystats", request.services.statistics()::latencies);
         section("Cluster", () -> Map.of("cluster_enabled", replication.isCluster() ? 1 : 0));
         return keyspace().thenApply(lines -> {
             section("Keyspace", () -> lines);
@@ -198,7 +200,7 @@ final class ServerInfo {
     }
 
     private boolean isWanted(String section) {
-        return (wanted.isEmpty() || wanted.contains("DEFAULT")) && !section.equals("Commandstats")
+        return (wanted.isEmpty() || wanted.contains("DEFAULT")) && !NOT_BY_DEFAULT.contains(section)
                 || wanted.contains(section.toUpperCase(Locale.ROOT))
                 || wanted.stream().anyMatch(ALL::contains);
     }

@@ -166,7 +166,8 @@ public final class RequestCodec {
                 .setSpan(encode(selection.span()))
                 .setSlots(SlotRanges.encode(selection.slots()))
                 .setOrdered(selection.ordered())
-                .setFromRandomKey(selection.fromRandomKey());
+                .setFromRandomKey(selection.fromRandomKey())
+                .setSizesElements(selection.sizesElements());
     }
 
     private static Selection decode(Read.Selection selection) {
@@ -174,7 +175,8 @@ public final class RequestCodec {
                 decode(selection.getSpan()),
                 SlotRanges.decode(selection.getSlots()),
                 selection.getOrdered(),
-                selection.getFromRandomKey());
+                selection.getFromRandomKey(),
+                selection.getSizesElements());
     }
 
     private static Read.Span.Builder encode(KeySpan span) {

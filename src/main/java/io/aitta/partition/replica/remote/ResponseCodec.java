@@ -78,7 +78,17 @@ final class ResponseCodec {
                     .setQueueNanos(stages.queueNanos())
                     .setJournalNanos(stages.journalNanos())
                     .setReplicationNanos(stages.replicationNanos())
-                    .setApplyNanos(stages.applyNanos()));
+                    .setApplyNanos(stages.applyNanos())
+                    .putAllExecutionNanos(written.executionNanos()));
+            var slow = stages.slowNeighbor();
+            if (slow != null) {
+                encoded.getStagesBuilder()
+                        .getSlowNeighborBuilder()
+                        .setOperation(slow.operation())
+                        .setKey(slow.key())
+                        .setExecutionNanos(slow.executionNanos())
+                        .setAgeNanos(slow.ageNanos());
+            }
         }
         return encoded;
     }
@@ -90,15 +100,25 @@ final class ResponseCodec {
             return new Replica.Written(written.getCorrelation(), written.getIndex(), outcomes, null);
         }
         var stages = written.getStages();
+        var slow = stages.getSlowNeighbor();
         return new Replica.Written(
                 written.getCorrelation(),
                 written.getIndex(),
                 outcomes,
                 new WriteStages(
                         stages.getQueueNanos(),
+                        0,
                         stages.getJournalNanos(),
                         stages.getReplicationNanos(),
-                        stages.getApplyNanos()));
+                        stages.getApplyNanos(),
+                        stages.hasSlowNeighbor()
+                                ? new WriteStages.SlowWrite(
+                                        slow.getOperation(),
+                                        slow.getKey(),
+                                        slow.getExecutionNanos(),
+                                        slow.getAgeNanos())
+                                : null),
+                stages.getExecutionNanosMap());
     }
 
     private static Settled.Builder encode(Replica.Settled settled) {

@@ -122,6 +122,8 @@ class RequestTransportTest {
     void everyKindOfResponseArrivesUnchanged() {
         returns(WRITTEN);
         returns(new Replica.Written(9, 1, List.of(A), new WriteStages(1, 20, 300, 4)));
+        var slow = new WriteStages.SlowWrite("script 1a", ByteString.copyFromUtf8("k"), 7, 8);
+        returns(new Replica.Written(9, 1, List.of(A), new WriteStages(1, 0, 20, 300, 4, slow), Map.of(0, 7L)));
         returns(VALUES);
         returns(new Replica.Loaded(new PartitionId("cold", 2, 3), Integer.MAX_VALUE));
         var rejection = new Rejection(RejectionCause.STORE_UNREADABLE, "why");

@@ -7,7 +7,7 @@ import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, s
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
 import { attention, expiringCertificates, httpEndpointOf, isLive, lacksPrimary, maxLag, membersOf, nameOf } from './model.js';
-import { nodesTable, showMigrations, showNodes, showTables, SlowLog, tablesTable } from './panels.js';
+import { nodesTable, showMigrations, showNodes, showTables, SlowLog, tablesTable, TopLists } from './panels.js';
 
 /** The API reports the live state of no more partitions than this at once. */
 const MAX_LIVE_PARTITIONS = 4096;
@@ -15,6 +15,7 @@ const MAX_LIVE_PARTITIONS = 4096;
 const STALE_MILLIS = 6000;
 /** The slow log is grouped in the page, from this many requests. */
 const SLOW_REQUESTS = 500;
+const TOP_ENTRIES = 5;
 /** As in `aitta check`. */
 const MAX_BACKUP_AGE_MILLIS = 26 * 3_600_000;
 const MIB = 1 << 20;
@@ -25,6 +26,7 @@ const samples = new Samples();
 let sampledAt = 0;
 const downSince = new Map();
 const tables = { nodes: nodesTable(), tables: tablesTable() };
+const topLists = new TopLists();
 const slowLog = new SlowLog();
 const keys = new KeyBrowser();
 const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-table'), () => {
@@ -39,6 +41,7 @@ const feeds = {
   partitions: new Feed('partitions', 2000, livePartitions, told),
   info: new Feed('info', 1000, () => ['info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined }], toldInfo),
   migrations: new Feed('migrations', 2000, () => ['migrations', { ended: true }], told),
+  top: new Feed('top', 3000, () => ['top', { limit: TOP_ENTRIES, order: byId('top-order').value }], told),
   slowLog: new Feed('slow-log', 3000, () => ['slow-log', { limit: SLOW_REQUESTS }], told),
 };
 
@@ -189,6 +192,9 @@ function show() {
   if (feeds.migrations.data) {
     showMigrations(feeds.migrations.data);
   }
+  if (feeds.top.data) {
+    topLists.show(feeds.top.data, byId('top-order').value);
+  }
   if (feeds.slowLog.data) {
     slowLog.show(feeds.slowLog.data);
   }
@@ -336,18 +342,19 @@ function showLost(lost, at) {
   }
 }
 
-const WHERE = { nodes: 'nodes', partitions: 'partitions', info: 'info', migrations: 'migrations', slowLog: 'slow-log', topology: 'tables' };
+const WHERE = { nodes: 'nodes', partitions: 'partitions', info: 'info', migrations: 'migrations', top: 'top', slowLog: 'slow-log', topology: 'tables' };
 const WITHOUT = {
   nodes: 'the list of nodes',
   partitions: 'the live state of partitions: roles are shown as the topology has them',
   info: 'load and latency',
   migrations: 'migrations',
+  top: 'the list of who causes the load',
   slowLog: 'the slow log',
   topology: 'the topology',
 };
 
 /** Only administrators see it; other users are not asked for a token to see the rest. */
-const isForAdmins = (feed) => feed === feeds.slowLog;
+const isForAdmins = (feed) => feed === feeds.slowLog || feed === feeds.top;
 
 function showProblems() {
   for (const [name, feed] of Object.entries(feeds)) {
@@ -403,6 +410,7 @@ byId('token-form').addEventListener('submit', (event) => {
 
 // ---- begin -------------------------------------------------------------------------------------------------------------
 
+byId('top-order').addEventListener('change', () => feeds.top.refresh());
 byId('pause').addEventListener('click', () => {
   Feed.paused = !Feed.paused;
   attribute(byId('pause'), 'aria-pressed', String(Feed.paused));

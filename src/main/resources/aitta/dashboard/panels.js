@@ -1,7 +1,7 @@
-// The panels that are lists: nodes, tables, migrations, the slow log.
+// The panels that are lists: nodes, tables, migrations, the top lists, the slow log.
 
 import { attribute, byId, el, follow, ListTable, text } from './dom.js';
-import { bytes, clock, count, cpu, latency, millis, number, plural, rate, roundMillis, span, visible, words } from './format.js';
+import { bytes, clock, count, cpu, latency, millis, number, plural, rate, roundMillis, short, span, visible, words } from './format.js';
 import { isLive, isSplitting, labelOf, maxLag, nameOf, replicasOf, slotsOf } from './model.js';
 
 const UNKNOWN = '–';
@@ -174,6 +174,51 @@ function updateMigration(element, one) {
 
 function way({ from, to }) {
   return from && to ? `${from} → ${to}` : to ? `new on ${to}` : `away from ${from}`;
+}
+
+// ---- top ---------------------------------------------------------------------------------------------------------------
+
+const TOP_LISTS = { keys: 'Key', commands: 'Command', scripts: 'Script', clients: 'Client', users: 'User' };
+const TOP_MEASURES = {
+  TOP_ORDER_REQUESTS: 'requests_per_second',
+  TOP_ORDER_BYTES: 'bytes_per_second',
+  TOP_ORDER_TIME: 'execution_millis_per_second',
+};
+
+export class TopLists {
+  constructor() {
+    this.lists = Object.entries(TOP_LISTS).map(([field, label]) => {
+      const table = el('table', { id: `top-${field}` });
+      const place = el('div', { hidden: true }, el('div', { class: 'scroller' }, table));
+      byId('top-lists').append(place);
+      const nameOfEntry = (one) => [el('code', {}, visible(one.name)), one.table ? el('span', { class: 'quiet' }, ` in ${one.table}`) : ''];
+      const list = new ListTable(
+        table,
+        [
+          { label, head: true, wide: true, of: (one) => el('span', {}, ...nameOfEntry(one)) },
+          { label: 'Share', number: true, of: (one) => `${count(100 * one.share)} %` },
+          { label: 'Requests', number: true, of: (one) => rate(one.requests_per_second) },
+          { label: 'Bytes', number: true, of: (one) => `${bytes(Math.round(number(one.bytes_per_second)))}/s` },
+          { label: 'Execution', number: true, of: (one) => `${short(one.execution_millis_per_second)} ms/s` },
+        ],
+        { caption: `The ${field} with the most load`, keyOf: (one) => `${one.table} ${one.name}`, empty: '' },
+      );
+      return { field, place, list };
+    });
+  }
+
+  show(data, order) {
+    const measure = TOP_MEASURES[order];
+    const whole = number(data.total?.[measure]);
+    const requests = number(data.total?.requests_per_second);
+    const silent = data.silent_nodes?.length > 0 ? `, without ${data.silent_nodes.join(', ')}` : '';
+    text(byId('top-summary'), `${requests > 0 ? `about ${short(requests)} requests a second` : 'no requests'} in the last ten seconds${silent}`);
+    for (const { field, place, list } of this.lists) {
+      const entries = (data[field] ?? []).map((one) => ({ ...one, share: whole > 0 ? number(one[measure]) / whole : 0 }));
+      place.hidden = entries.length === 0;
+      list.show(entries);
+    }
+  }
 }
 
 // ---- slow log ----------------------------------------------------------------------------------------------------------

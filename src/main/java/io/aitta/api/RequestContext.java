@@ -55,6 +55,12 @@ public final class RequestContext {
     private String clientName = "";
     private String user = "";
 
+    /** The size of the request and of its response so far. */
+    private long bytes;
+
+    /** For how long replicas have run the request as a read. */
+    private long readNanos;
+
     /** The name of the table in the request; empty until it is known. */
     private String table = "";
     /** The partition that the request is for; null unless there is exactly one. */
@@ -148,6 +154,48 @@ public final class RequestContext {
     /** @param name of the caller's token */
     public void setUser(String name) {
         user = name;
+    }
+
+    /** Counts a part of the request, or of its response. */
+    public void addBytes(long more) {
+        bytes += more;
+    }
+
+    long bytes() {
+        return bytes;
+    }
+
+    /** @param nanos as the replica has reported it, which may be 0 */
+    public void addReadExecution(long nanos) {
+        readNanos += nanos;
+    }
+
+    /** The reported execution time of the request's reads and of its write. */
+    long executionNanos() {
+        var ofWrite = stages;
+        return readNanos + (ofWrite == null ? 0 : ofWrite.executionNanos());
+    }
+
+    /** The client's host and name, which all connections of its pool share. */
+    String clientWithoutPort() {
+        String host = clientAddress.substring(0, Math.max(0, clientAddress.lastIndexOf(':')));
+        return (host + " " + TextSanitizer.shortened(clientName)).strip();
+    }
+
+    String user() {
+        return user;
+    }
+
+    /** The first key of a request to one partition, or of a transaction; empty for other requests. */
+    Optional<ByteString> firstKey() {
+        if (key != null) {
+            return Optional.of(UnsafeByteOperations.unsafeWrap(key));
+        } else if (commands != null) {
+            return commands.getCommandsList().stream()
+                    .flatMap(one -> DataCommands.keysOf(one).stream())
+                    .findFirst();
+        }
+        return write == null ? Optional.empty() : Operations.firstKeyOf(write);
     }
 
     SlowRequest.Sender sender() {
@@ -287,14 +335,6 @@ public final class RequestContext {
     @Nullable
     PartitionId partition() {
         return partition;
-    }
-
-    /** The key of a single-key request; empty for other requests. */
-    Optional<ByteString> key() {
-        if (key != null) {
-            return Optional.of(UnsafeByteOperations.unsafeWrap(key));
-        }
-        return write == null ? Optional.empty() : Operations.keyOf(write);
     }
 
     @Nullable

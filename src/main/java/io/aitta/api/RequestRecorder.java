@@ -8,6 +8,7 @@ import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Outcome;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.RequestMetrics.Kind;
+import io.aitta.metrics.RequestSampler;
 import io.aitta.metrics.SlowLog;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.Tracing;
@@ -24,6 +25,7 @@ public final class RequestRecorder {
     private final RequestMetrics metrics;
     private final CrossPartitionMeter crossPartition;
     private final SlowLog slowLog;
+    private final RequestSampler sampler;
     private final Tracing tracing;
     private final ErrorLog errorLog;
 
@@ -31,6 +33,7 @@ public final class RequestRecorder {
         this.metrics = metrics.requests();
         this.crossPartition = metrics.crossPartition();
         this.slowLog = metrics.slowLog();
+        this.sampler = metrics.sampler();
         this.tracing = metrics.tracing();
         this.errorLog = new ErrorLog(metrics.errorsPerSecond());
     }
@@ -81,6 +84,7 @@ public final class RequestRecorder {
     public void blockedDone(RequestContext context) {
         streamDone(context);
         countKeys(context);
+        sample(context, System.nanoTime());
     }
 
     public void streamFailed(RequestContext context, ApiException error) {
@@ -94,7 +98,11 @@ public final class RequestRecorder {
         context.operation().ended(context.table(), context.kind(), outcome, nanos);
         countKeys(context);
         var command = context.command();
-        boolean slow = (context.kind() != Kind.OTHER || command != null) && slowLog.isSlow(nanos);
+        boolean isOfApplication = context.kind() != Kind.OTHER || command != null;
+        if (isOfApplication) {
+            sample(context, context.begunNanos + nanos);
+        }
+        boolean slow = isOfApplication && slowLog.isSlow(nanos);
         if (slow || tracing.isOn()) {
             var request = slowRequest(context, outcomeName, nanos);
             if (slow) {
@@ -103,6 +111,24 @@ public final class RequestRecorder {
             if (tracing.isOn()) {
                 tracing.ended(request, context.origin.traceparent(), outcome.isFailure());
             }
+        }
+    }
+
+    private void sample(RequestContext context, long nowNanos) {
+        long executionNanos = context.executionNanos();
+        double weight = sampler.draw(context.bytes(), executionNanos, nowNanos);
+        if (weight > 0) {
+            sampler.add(new RequestSampler.Sample(
+                    nowNanos,
+                    weight,
+                    TextSanitizer.shortened(context.table()),
+                    context.firstKey().map(TextSanitizer::escapedDistinctly).orElse(""),
+                    context.operation().name(),
+                    requireNonNullElse(context.script(), ""),
+                    context.clientWithoutPort(),
+                    context.user(),
+                    context.bytes(),
+                    executionNanos));
         }
     }
 
@@ -128,10 +154,11 @@ public final class RequestRecorder {
                 context.operation().name(),
                 TextSanitizer.shortened(context.table()),
                 context.partition() == null ? -1 : context.partition().partition(),
-                context.key().map(TextSanitizer::escaped).orElse(""),
+                context.firstKey().map(TextSanitizer::escaped).orElse(""),
                 nanos,
                 outcome,
                 context.stages(),
+                context.executionNanos(),
                 context.requestId(),
                 context.origin.traceId(),
                 context.sender(),
@@ -139,10 +166,10 @@ public final class RequestRecorder {
                 waitedFor(context.stages(), nanos));
     }
 
-    /** Describes the slow neighbor of a write, unless that neighbor had ended before the write began. */
+    /** Describes the slow neighbor of a write, if that neighbor explains at least a quarter of the write's time. */
     private static String waitedFor(@Nullable WriteStages stages, long nanos) {
         var slow = stages == null ? null : stages.slowNeighbor();
-        if (slow == null || slow.ageNanos() >= nanos) {
+        if (slow == null || Math.min(slow.executionNanos(), nanos - slow.ageNanos()) < nanos / 4) {
             return "";
         }
         String key = slow.key().isEmpty() ? "" : " on '" + TextSanitizer.escaped(slow.key()) + "'";

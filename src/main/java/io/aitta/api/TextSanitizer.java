@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import io.aitta.common.Names;
 import java.util.Locale;
@@ -27,5 +28,18 @@ public final class TextSanitizer {
             }
         }
         return key.size() > BYTES_SHOWN ? shown.append("...").toString() : shown.toString();
+    }
+
+    /** Like {@link #escaped}, but a shortened key ends with a hash, because long keys often differ only in their end. */
+    static String escapedDistinctly(ByteString key) {
+        return escaped(key)
+                + (key.size() > BYTES_SHOWN
+                        ? String.format(
+                                Locale.ROOT,
+                                "#%08x",
+                                Hashing.crc32c()
+                                        .hashBytes(key.asReadOnlyByteBuffer())
+                                        .asInt())
+                        : "");
     }
 }

@@ -175,11 +175,6 @@ public final class EntryBuilder {
         return rows.isOperationSlow();
     }
 
-    /** See {@link MeteredRows#busyNanos}. */
-    long busyNanos() {
-        return rows.busyNanos();
-    }
-
     /** Whether the current operation, if it may stop at any point, has had a reason to stop early. */
     boolean shouldYield() {
         return keys.shouldYield();

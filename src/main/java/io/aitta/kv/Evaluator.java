@@ -113,7 +113,10 @@ public final class Evaluator {
      *
      * @param operation the very array of its {@link Request}
      */
-    public record Timed(byte[] operation, long nanos) {}
+    public record Timed(byte[] operation, long nanos) {
+        /** A shorter execution is not reported, so that small requests pay nothing for the reports. Reads follow this rule too. */
+        public static final long MIN_NANOS = 100_000;
+    }
 
     /**
      * The result of evaluating requests.
@@ -128,7 +131,7 @@ public final class Evaluator {
      * @param expiredKeys the number of expired keys that the entry removes
      * @param recalled the connections whose writes have waited for locks that the entry releases. The caller tells
      *     their lanes, and need not wait for the commit
-     * @param timed the operations that have run for a millisecond or longer
+     * @param timed the operations that have run for {@link Timed#MIN_NANOS} or longer
      */
     public record Result(
             byte[] entry,
@@ -263,7 +266,7 @@ public final class Evaluator {
         waiterService.serve(entry);
         var admission = expiryDebt.payInto(entry);
         var operations = new RequestEvaluator(entry, admission, retries, waiterService, locks, load);
-        var evaluated = operations.evaluate(requests);
+        var evaluated = operations.evaluate(requests, settings.timeLimit().clock());
         var end = evaluated.end();
         // Stop evaluating requests until the owed removals are done, if the next operation writes expiry times or is
         // too large to share an entry with a removal. Otherwise each entry would evaluate that operation and roll it

@@ -107,13 +107,6 @@ public final class Operations {
         return encode(Operation.newBuilder().setTransaction(transaction), session);
     }
 
-    /** The key of an encoded single-key gRPC write; empty for other operations. */
-    public static Optional<ByteString> keyOf(byte[] encoded) {
-        return OperationType.decode(encoded)
-                .filter(operation -> !operation.hasRedis() && !operation.hasTransaction())
-                .flatMap(operation -> keysOf(operation).stream().findFirst());
-    }
-
     /**
      * Whether an encoded operation adds data, and so may be rejected for a full disk without being evaluated. False for
      * a blocking command, because an earlier attempt may already have been served.

@@ -10,12 +10,10 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongSupplier;
 
 /** Evaluates the operations of one entry of a partition, in the order in which a {@link RequestCursor} yields them. */
 final class RequestEvaluator {
-    /** Shorter executions are not reported. An entry therefore has a few hundred reports at most. */
-    private static final long REPORTED_NANOS = 1_000_000;
-
     private final EntryBuilder entry;
     private final ExpiryDebt.Admission admission;
     private final Deduplicator retries;
@@ -44,29 +42,34 @@ final class RequestEvaluator {
         this.load = load;
     }
 
-    /** Evaluates as many operations as the entry accepts, and returns the cursor at its end. */
-    RequestCursor evaluate(List<Request> requests) {
+    /**
+     * Evaluates as many operations as the entry accepts, and returns the cursor at its end.
+     *
+     * @param clock monotonic, in nanoseconds; only for {@link #timed}
+     */
+    RequestCursor evaluate(List<Request> requests, LongSupplier clock) {
         var cursor = new RequestCursor(requests, entry, retries);
         if (admission == ExpiryDebt.Admission.NOTHING && !requests.isEmpty()) {
             cursor.endFor(WriteDelay.EXPIRY_DEBT);
         }
+        long nowNanos = clock.getAsLong();
         while (cursor.advance()) {
             var stamp = cursor.request().stamp();
             int tag = cursor.tag();
             if (cursor.position() == 0) {
                 misroutedConnections.clear();
             }
-            long nanosBefore = entry.busyNanos();
-            var verdict = addCurrent(cursor, tag);
-            if (entry.busyNanos() - nanosBefore >= REPORTED_NANOS) {
-                timed.add(new Evaluator.Timed(
-                        cursor.request().operations().get(cursor.position()), entry.busyNanos() - nanosBefore));
-            }
-            if (cursor.settle(verdict) instanceof Verdict.Answered answered) {
+            byte[] operation = cursor.request().operations().get(cursor.position());
+            if (cursor.settle(addCurrent(cursor, tag)) instanceof Verdict.Answered answered) {
                 if (stamp != null) {
                     locks.waits().onOutcome(stamp.getClientId(), tag, answered.outcome() == RequestCursor.LOCKED);
                 }
                 waiters.serve(entry);
+            }
+            long begunNanos = nowNanos;
+            nowNanos = clock.getAsLong();
+            if (nowNanos - begunNanos >= Evaluator.Timed.MIN_NANOS) {
+                timed.add(new Evaluator.Timed(operation, nowNanos - begunNanos));
             }
         }
         return cursor;

@@ -35,6 +35,7 @@ public final class Metrics implements AutoCloseable {
     private final JournalMetrics journal;
     private final ReplicaMetrics replicas;
     private final SlowLog slowLog;
+    private final RequestSampler sampler = new RequestSampler(System.nanoTime());
     private final Tracing tracing;
     private final int errorsPerSecond;
     private final Duration longGcPause;
@@ -115,6 +116,10 @@ public final class Metrics implements AutoCloseable {
 
     public SlowLog slowLog() {
         return slowLog;
+    }
+
+    public RequestSampler sampler() {
+        return sampler;
     }
 
     public Tracing tracing() {

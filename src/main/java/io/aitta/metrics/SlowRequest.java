@@ -10,9 +10,10 @@ import org.jspecify.annotations.Nullable;
  * @param operation such as {@code set}
  * @param table empty if the request named none
  * @param partition negative unless the request targets one partition
- * @param key the start of the key, as printable text; empty unless the request targets one key
+ * @param key the start of the key, as printable text; that of the first key if there are several
  * @param outcome ok, or the reason of the error
  * @param stages the time spent in each stage of a write to one partition; null for other requests, or if unknown
+ * @param executionNanos of a read or a write, as far as replicas have reported it
  * @param traceId empty if there is none
  * @param waitedFor describes the slow write that has held up this write; empty if there is none
  */
@@ -25,6 +26,7 @@ public record SlowRequest(
         long nanos,
         String outcome,
         @Nullable WriteStages stages,
+        long executionNanos,
         String requestId,
         String traceId,
         Sender sender,
@@ -40,9 +42,13 @@ public record SlowRequest(
         public static final Sender UNKNOWN = new Sender("", "");
     }
 
-    /** Whether both requests were in progress at one time, and have waited for the same write. */
+    /**
+     * Whether both requests were in progress at one time, and have waited for the same write. False if this request has
+     * run for long itself, because it is then a cause of its own.
+     */
     boolean hasSameCauseAs(SlowRequest earlier) {
         return !waitedFor.isEmpty()
+                && executionNanos < nanos / 10
                 && waitedFor.equals(earlier.waitedFor)
                 && table.equals(earlier.table)
                 && partition == earlier.partition
@@ -75,10 +81,12 @@ public record SlowRequest(
         if (stages != null) {
             message.getStagesBuilder()
                     .setQueueMillis(millis(stages.queueNanos()))
-                    .setExecutionMillis(millis(stages.executionNanos()))
                     .setJournalMillis(millis(stages.journalNanos()))
                     .setReplicationMillis(millis(stages.replicationNanos()))
                     .setApplyMillis(millis(stages.applyNanos()));
+        }
+        if (executionNanos > 0) {
+            message.getStagesBuilder().setExecutionMillis(millis(executionNanos));
         }
         return message.build();
     }

@@ -11,6 +11,7 @@ import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.encoder.JsonEncoder;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import com.google.protobuf.ByteString;
 import com.google.rpc.ErrorInfo;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.WriteStages;
@@ -226,7 +227,8 @@ class RequestLogTest {
 
     @Test
     void aSlowWriteIsRecordedWithItsKeyAndStageDurations() {
-        var stages = new WriteStages(1, 2, 3, 4);
+        var shortNeighbor = new WriteStages.SlowWrite("set", ByteString.EMPTY, 10_000_000, 0);
+        var stages = new WriteStages(1, 0, 2, 3, 4, shortNeighbor);
         var done = Outcome.newBuilder()
                 .setSet(SetResponse.newBuilder().setVersion(5))
                 .build();
@@ -244,6 +246,9 @@ class RequestLogTest {
         assertThat(slow.nanos()).isGreaterThan(TimeUnit.MILLISECONDS.toNanos(100));
         assertThat(slow.outcome()).isEqualTo("ok");
         assertThat(slow.stages()).isEqualTo(stages);
+        assertThat(slow.waitedFor())
+                .as("a neighbor that explains little of the time")
+                .isEmpty();
         assertThat(slow.requestId()).isEqualTo("slow-1");
         assertThat(slow.sender().client()).matches("127.0.0.1:\\d+");
         assertThat(open.metrics.scrape()).contains("aitta_slow_requests_total 1");

@@ -47,6 +47,19 @@ class LargeValuesTest extends SingleNodeFixture {
     }
 
     @Test
+    void theSizeOfManyCollectionsWithATagIsEstimatedFromTheFirstOnes() {
+        var sharded = createTable("t", 2);
+        String fill = "for i = 1000, 1299 do redis.call('hset', i .. '{tag}', 'f', ARGV[1]) end";
+        sharded.execute("EVAL", fill, "1", "{tag}", text(1_000)).await();
+
+        var count = sharded.count(KeyRange.ofTag("tag")).await();
+
+        assertThat(count.keys()).isEqualTo(300);
+        assertThat(count.bytes()).isBetween(300_000L, 310_000L);
+        assertThat(count.exact()).isFalse();
+    }
+
+    @Test
     void readsAndScansReturnWholeValuesAlsoAfterASplit() {
         var sharded = createTable("t", 1);
         var expected = new TreeMap<String, String>();

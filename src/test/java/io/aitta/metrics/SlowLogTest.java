@@ -15,12 +15,25 @@ class SlowLogTest {
 
     private static SlowRequest request(String table, int millis) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(millis);
-        return new SlowRequest(0, "set", table, 0, "k", nanos, "ok", null, "r", "", Sender.UNKNOWN, "", "");
+        return new SlowRequest(0, "set", table, 0, "k", nanos, "ok", null, 0, "r", "", Sender.UNKNOWN, "", "");
     }
 
     private static SlowRequest waiter(long endMillis, int partition, String waitedFor) {
         return new SlowRequest(
-                endMillis, "set", "t", partition, "k", 200_000_000, "ok", null, "r", "", Sender.UNKNOWN, "", waitedFor);
+                endMillis,
+                "set",
+                "t",
+                partition,
+                "k",
+                200_000_000,
+                "ok",
+                null,
+                0,
+                "r",
+                "",
+                Sender.UNKNOWN,
+                "",
+                waitedFor);
     }
 
     @Test
@@ -34,6 +47,32 @@ class SlowLogTest {
         assertThat(log.newest(any -> true, 10))
                 .extracting(SlowLog.Entry::furtherWaiters)
                 .containsExactly(0, 100);
+    }
+
+    @Test
+    void aWaiterThatHasRunForLongItselfKeepsItsEntry() {
+        log.add(waiter(1_000, 0, "script a"), null);
+        log.add(
+                new SlowRequest(
+                        1_000,
+                        "eval",
+                        "t",
+                        0,
+                        "k",
+                        550_000_000,
+                        "ok",
+                        null,
+                        150_000_000,
+                        "r",
+                        "",
+                        Sender.UNKNOWN,
+                        "b",
+                        "script a"),
+                null);
+
+        assertThat(log.newest(any -> true, 10))
+                .extracting(entry -> entry.request().script())
+                .containsExactly("b", "");
     }
 
     @Test

@@ -56,6 +56,7 @@ class TracingTest {
                 9_000_000,
                 "NO_QUORUM",
                 stages,
+                0,
                 "r-1",
                 TRACE,
                 SlowRequest.Sender.UNKNOWN,

@@ -197,6 +197,26 @@ class DashboardIT {
     }
 
     @Test
+    void theTopListsNameTheKeyWithTheLoadAndCanBeSortedByBytes() {
+        var table = cluster.client(CLIENT_LIMIT).table(stage.ownTable());
+        open();
+        Await.until("the frequent key is the first", Cluster.READY_LIMIT, () -> {
+            IntStream.range(0, 20).forEach(i -> table.get("<b>frequent").await());
+            table.set("large", "x".repeat(50_000)).await();
+            return page.texts("#top-keys code").indexOf("<b>frequent") == 0;
+        });
+
+        page.evaluate(
+                "(one('#top-order').value = 'TOP_ORDER_BYTES', one('#top-order').dispatchEvent(new Event('change')))");
+
+        Await.until("the large key is the first", Cluster.READY_LIMIT, () -> {
+            table.set("large", "x".repeat(50_000)).await();
+            return page.texts("#top-keys code").indexOf("large") == 0;
+        });
+        assertThat(page.texts("#top-clients code")).contains("127.0.0.1");
+    }
+
+    @Test
     void theSlowLogIsGroupedByOperationAndTable() {
         var log = DevTools.JSON.createObjectNode().put("threshold_millis", 100);
         for (var request : List.of("get a 900", "set a 150", "set b 200", "set a 700", "set a 300")) {

@@ -36,6 +36,8 @@ import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
+import io.aitta.proto.v1.GetTopRequest;
+import io.aitta.proto.v1.GetTopResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.GetUpgradeStatusRequest;
 import io.aitta.proto.v1.GetUpgradeStatusResponse;
@@ -320,6 +322,11 @@ record AdminService(
     @Override
     public CompletionStage<GetSlowLogResponse> getSlowLog(GetSlowLogRequest request) {
         return info.getSlowLog(request, call);
+    }
+
+    @Override
+    public CompletionStage<GetTopResponse> getTop(GetTopRequest request) {
+        return info.getTop(request, call);
     }
 
     @Override

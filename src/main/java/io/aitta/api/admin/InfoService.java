@@ -8,6 +8,7 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.metrics.SlowRequest;
+import io.aitta.metrics.TopLists;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.CrossPartitionReports;
 import io.aitta.proto.record.v1.CrossPartitionQuery;
@@ -19,8 +20,11 @@ import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
+import io.aitta.proto.v1.GetTopRequest;
+import io.aitta.proto.v1.GetTopResponse;
 import io.aitta.proto.v1.HotKey;
 import io.aitta.proto.v1.Node;
+import io.aitta.proto.v1.TopOrder;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.PartitionUsage;
@@ -38,6 +42,7 @@ import java.util.concurrent.CompletionStage;
  */
 record InfoService(TopologyView view, TopologySource messages, LiveStateCollector live, Duration slowThreshold) {
     private static final int DEFAULT_SLOW_LIMIT = 100;
+    private static final int DEFAULT_TOP_LIMIT = 10;
 
     /** The maximum number of slow requests that a client may ask for. This many fit into one message between nodes. */
     private static final int MAX_SLOW = 1_000;
@@ -115,6 +120,32 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
 
     private static List<NodeId> ids(List<Node> nodes) {
         return nodes.stream().map(node -> new NodeId(node.getId())).toList();
+    }
+
+    CompletionStage<GetTopResponse> getTop(GetTopRequest request, Call call) {
+        checkNames(request.getTable(), request.getNode());
+        if (Integer.compareUnsigned(request.getLimit(), TopLists.MAX_ENTRIES) > 0) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_OPTION,
+                    "limit",
+                    Integer.toUnsignedString(request.getLimit()) + " entries are more than the maximum, "
+                            + TopLists.MAX_ENTRIES);
+        } else if (request.getOrder() == TopOrder.UNRECOGNIZED) {
+            throw ApiException.inField(ErrorReason.BAD_OPTION, "order", "give one of the values of TopOrder");
+        }
+        var nodes = ids(nodes(request.getNode()));
+        var query = NodeQuery.newBuilder().setTop(request).build();
+        return live.ofNodes(nodes, query, List.of(), call.deadlineNanos()).thenApply(reports -> {
+            var reported = Maps.filterValues(reports.nodes(), NodeReport::hasTop);
+            var response = TopLists.sum(
+                    reported.values().stream().map(NodeReport::getTop).toList(),
+                    request.getOrder(),
+                    request.getLimit() == 0 ? DEFAULT_TOP_LIMIT : request.getLimit());
+            nodes.stream()
+                    .filter(node -> !reported.containsKey(node))
+                    .forEach(node -> response.addSilentNodes(node.value()));
+            return response.build();
+        });
     }
 
     CompletionStage<GetSlowLogResponse> getSlowLog(GetSlowLogRequest request, Call call) {

@@ -69,6 +69,7 @@ final class PendingCall extends AtomicReference<@Nullable PipelineResult> {
     void respond(Message message) {
         var reply = PipelineResult.newBuilder().setId(id).setField(response, message);
         if (compareAndSet(null, reply.build())) {
+            context.addBytes(message.getSerializedSize());
             recorder.done(context);
             responded.accept(this);
         }

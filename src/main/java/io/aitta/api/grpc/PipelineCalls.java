@@ -128,6 +128,7 @@ final class PipelineCalls {
         var request = (Message) message.getField(method.request);
         rights.admit(method.rpc.permission, request);
         call.context().setTable(method.rpc.tableOf(request));
+        call.context().addBytes(request.getSerializedSize());
         var memory = account.reserve();
         memory.requireOpen();
         method.rpc.callUnary(request, call.chargedTo(memory)).whenComplete((response, failure) -> {

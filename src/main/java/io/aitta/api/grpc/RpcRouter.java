@@ -253,6 +253,7 @@ final class RpcRouter {
     private CompletionStage<HttpResponse> dispatch(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
         call.context().setTable(rpc.tableOf(message));
+        call.context().addBytes(message.getSerializedSize());
         rights.admit(rpc.permission, message);
         call.requireNotExpired();
         if (rpc.method.isServerStreaming()) {
@@ -267,6 +268,7 @@ final class RpcRouter {
         if (!stream.sending(message.getSerializedSize())) {
             throw connectionClosed();
         }
+        call.context().addBytes(message.getSerializedSize());
         recorder.done(call.context());
         return GrpcMarshalling.marshal(message, MessageSerializer.INSTANCE, writer, system, TRAILERS);
     }

@@ -22,6 +22,9 @@ public final class AdminRoutes implements ManagementRouteProvider, Extension {
     /** On each request that the guard has admitted: the memory account of its connection. */
     static final AttributeKey<Account> ACCOUNT = AttributeKey.create("account", Account.class);
 
+    /** On each request that the guard has admitted: the name of its caller. */
+    static final AttributeKey<String> USER = AttributeKey.create("user", String.class);
+
     /** On each response of the API: the details for the audit log. */
     static final AttributeKey<ApiServer.Responded> RESPONDED =
             AttributeKey.create("responded", ApiServer.Responded.class);

@@ -225,8 +225,12 @@ final class ApiServer {
         memory.add(Math.min(request.entity().getContentLengthOption().orElse(maxBytes), maxBytes));
         return bodies.read(request, maxBytes, timeout, codec.bodyTooLarge(), upload.evicted())
                 .thenApply(body -> codec.request(body, memory))
-                .thenCompose(message -> found.route.respond(message, new Call(deadlineNanos(timeout), context)))
+                .thenCompose(message -> {
+                    context.addBytes(message.getSerializedSize());
+                    return found.route.respond(message, new Call(deadlineNanos(timeout), context));
+                })
                 .thenApply(result -> {
+                    context.addBytes(result.getSerializedSize());
                     try {
                         var response = codec.response(result, memory);
                         upload.close();
@@ -255,6 +259,9 @@ final class ApiServer {
         var context = new RequestContext(operations.get(found.route.name()), RequestIds.of(request), System.nanoTime());
         context.setTable(found.variable("table").toStringUtf8());
         context.setClient(AuditLog.from(request), "");
+        request.getAttribute(AdminRoutes.USER)
+                .filter(user -> !user.equals(HttpGuard.UNKNOWN_CALLER))
+                .ifPresent(context::setUser);
         return context;
     }
 

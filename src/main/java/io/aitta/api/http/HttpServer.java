@@ -137,7 +137,8 @@ public final class HttpServer {
             }
             // Without an executor, a stage that comes from Scala continues in the JVM's common pool, which may be
             // blocked.
-            var reply = routes.apply(request.addAttribute(AdminRoutes.ACCOUNT, account))
+            var reply = routes.apply(request.addAttribute(AdminRoutes.ACCOUNT, account)
+                            .addAttribute(AdminRoutes.USER, verdict.who()))
                     .thenApplyAsync(HttpServer::responded, system.executionContext());
             return reply.thenApply(responded -> {
                 if (wanted.need() == RequiredPermission.CHANGE) {

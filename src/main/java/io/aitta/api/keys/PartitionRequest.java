@@ -117,6 +117,7 @@ public sealed interface PartitionRequest<R extends Message> {
                             throw ApiException.rejectedByReplica(outcome.getRejected());
                         }
                         call.context().setOutcome(outcome);
+                        call.context().addReadExecution(found.outcomes().get(0).getExecutionNanos());
                         var header = target.header(target.partition(), found.index());
                         return CompletableFuture.completedFuture(toResponse.apply(header, outcome));
                     });

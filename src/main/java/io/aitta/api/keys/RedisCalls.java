@@ -232,10 +232,11 @@ public record RedisCalls(
                 .build();
         return target.read(
                 at -> partitions.get(at.partition(), List.of(get), freshness.of(at), call.deadlineNanos()),
-                (header, found) -> response(
-                        header,
-                        found.outcomes().get(0).getPacked(),
-                        found.outcomes().get(0).getRedis()),
+                (header, found) -> {
+                    var outcome = found.outcomes().get(0);
+                    call.context().addReadExecution(outcome.getExecutionNanos());
+                    return response(header, outcome.getPacked(), outcome.getRedis());
+                },
                 at -> new PartitionRequest.SpanningRead<>(
                                 at,
                                 slots -> DividedRead.of(get, slots),

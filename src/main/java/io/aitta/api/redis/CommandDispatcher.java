@@ -109,6 +109,7 @@ public final class CommandDispatcher {
         var context = new RequestContext(operations.get(request.command.name()), System.nanoTime());
         var caller = request.client.caller;
         context.setUser(caller == null ? "" : caller.name());
+        context.addBytes(request.byteCount);
         context.setClient(request.client.address, request.client.name());
         context.setTable(request.command.keys() == Keys.NONE ? "" : request.client.table);
         return context;

@@ -89,6 +89,9 @@ public final class Fragment {
     @Nullable
     ApiException error;
 
+    /** How long this fragment has run as a read or as a read attempt; 0 if the replica has not reported that. */
+    long readNanos;
+
     /**
      * The log position at which this write was applied; empty for a read. After a split, it may be in another
      * partition than the planned {@link #partition}.
@@ -169,6 +172,7 @@ public final class Fragment {
 
     void onReadOutcome(GetOutcome found) {
         outcome = DividedRead.outcomeOf(found);
+        readNanos = found.getExecutionNanos();
     }
 
     /** This read in parts of one partition each; null if it cannot be divided. */

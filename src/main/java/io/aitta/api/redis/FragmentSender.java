@@ -138,6 +138,7 @@ public record FragmentSender(PartitionAccess partitions, Routing routing, Tasks 
     private void storeAttempts(List<GetOutcome> outcomes, List<Fragment> group) {
         for (int i = 0; i < outcomes.size(); i++) {
             var fragment = group.get(i);
+            fragment.readNanos = outcomes.get(i).getExecutionNanos();
             if (!outcomes.get(i).hasAttempt()) {
                 if (outcomes.get(i).getDeclineMayRecur()) {
                     writingScripts.onDeclined(fragment.request);

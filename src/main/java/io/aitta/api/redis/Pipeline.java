@@ -242,6 +242,7 @@ final class Pipeline {
             if (!isContinued && fragment.request.getTransaction()) {
                 run.context().setTable(fragment.table.name());
                 run.context().countAsRead();
+                run.context().addBytes(fragment.request.getSerializedSize());
             }
             fragment.joinsOtherPartitions = fragment.isRead() && client.levelOfKeyReads() == ReadLevel.STRONG;
             fragment.isAttempt = services.fragments().choosesAttempt(fragment);
@@ -348,6 +349,8 @@ final class Pipeline {
             if (fragment.outcome != null) {
                 fragment.run.context().setOutcome(fragment.outcome);
             }
+            fragment.run.context().addBytes(bytes);
+            fragment.run.context().addReadExecution(fragment.readNanos);
             fragment.run.outcomeBytes += bytes;
             hold(fragment.run, heapBytes);
             window.readsCompleted(fragment.mayWrite() ? 0 : 1, heapBytes);

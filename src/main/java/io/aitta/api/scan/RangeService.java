@@ -25,6 +25,8 @@ import io.aitta.proto.v1.FlushRequest;
 import io.aitta.proto.v1.FlushResponse;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
+import io.aitta.storage.rocksdb.ReplicaStore.Estimate;
+import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -82,27 +84,68 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
     /**
      * Counts the keys one by one, because there is no estimate for a hash tag.
      *
-     * @param sizes reads the size of each collection, of which a scan has only the header
+     * @param sizes reads the sizes of collections, of which a scan has only the headers
      */
     private static CompletionStage<CountResponse.Builder> countTagged(TaggedKeys keys, SlotReader sizes, Call call) {
-        var total = CountResponse.newBuilder().setExact(true);
+        var total = new TaggedTotal();
         return keys.visit(false, rows -> {
                     CompletionStage<Void> sized = CompletableFuture.completedFuture(null);
-                    total.setKeys(total.getKeys() + rows.size());
                     for (var row : rows) {
-                        var key = new Selection(
-                                KeySpan.ofKey(row.key()),
-                                SlotRange.ofKey(row.key().toByteArray()),
-                                false);
-                        sized = row.value().fields() == 0
-                                ? sized.thenRun(() -> total.setBytes(total.getBytes() + row.bytes()))
-                                : sized.thenCompose(previous -> sizes.count(key.sizingElements(), call.deadlineNanos()))
-                                        .thenAccept(size -> total.setBytes(total.getBytes() + size.bytes())
-                                                .setExact(total.getExact() && size.exact()));
+                        if (total.addNeedsSize(row)) {
+                            var key = new Selection(
+                                    KeySpan.ofKey(row.key()),
+                                    SlotRange.ofKey(row.key().toByteArray()),
+                                    false);
+                            sized = sized.thenCompose(
+                                            previous -> sizes.count(key.sizingElements(), call.deadlineNanos()))
+                                    .thenAccept(size -> total.addSize(row, size));
+                        }
                     }
                     return sized;
                 })
-                .thenApply(done -> total);
+                .thenApply(done -> total.response());
+    }
+
+    /** The sum of the keys with a tag. The size of many collections follows from their numbers of rows. Not thread-safe. */
+    private static final class TaggedTotal {
+        /** The size of each collection takes a request. */
+        private static final int MAX_SIZED_COLLECTIONS = 100;
+
+        private long keys;
+        private long bytes;
+        private long collections;
+        private long sizedRows;
+        private long sizedElementBytes;
+        private long unsizedRows;
+        private boolean areSizesExact = true;
+
+        /** Counts a key, and returns whether the caller must call {@link #addSize} for it. */
+        boolean addNeedsSize(Row row) {
+            keys++;
+            if (row.value().fields() == 0) {
+                bytes += row.bytes();
+                return false;
+            }
+            bytes += row.key().size();
+            boolean isSized = ++collections <= MAX_SIZED_COLLECTIONS;
+            unsizedRows += isSized ? 0 : row.value().fields();
+            return isSized;
+        }
+
+        void addSize(Row collection, Estimate size) {
+            sizedRows += collection.value().fields();
+            // The size is 0 if the key was deleted meanwhile.
+            sizedElementBytes += Math.max(0, size.bytes() - collection.key().size());
+            areSizesExact &= size.exact();
+        }
+
+        CountResponse.Builder response() {
+            long unsizedBytes = Math.round((double) unsizedRows * sizedElementBytes / Math.max(1, sizedRows));
+            return CountResponse.newBuilder()
+                    .setKeys(keys)
+                    .setBytes(bytes + sizedElementBytes + unsizedBytes)
+                    .setExact(areSizesExact && unsizedRows == 0);
+        }
     }
 
     private CompletionStage<ResponseHeader> remove(KeySpan span, TableRoutes table, RequestHeader header, Call call) {

@@ -34,6 +34,7 @@ public final class ClusterCommands {
             InfoCommand.class,
             CheckCommand.class,
             WaitHealthyCommand.class,
+            TopCommand.class,
             SlowLogCommand.class,
             BenchCommand.class,
             InspectCommand.class);

@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
             "Prints the last slow requests, the newest first, hot keys, and what crosses partitions.",
             "The settings aitta.slow-log of a node say which requests count as slow, and how many it "
                     + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
-                    + "(waiting for other writes and the binlog), EXECUTION (of the command or script, from 1 ms), "
+                    + "(waiting for other writes and the binlog), EXECUTION (of the command or script, also of a read), "
                     + "JOURNAL (write and fsync), REPLICATION (until a majority has "
                     + "it) and APPLY (writing to the store). The rest is waiting at the node that received "
                     + "the request, and the time between nodes.",
@@ -108,10 +108,12 @@ final class SlowLogCommand extends AdminCliCommand {
 
     /**
      * Returns the function for a table cell with the duration of one write stage. The cell is empty if the stages of a
-     * request are not known.
+     * request are not known, or if it is a read.
      */
     private static Function<SlowRequest, Object> stage(ToDoubleFunction<WriteStages> time) {
-        return one -> one.hasStages() ? millis(time.applyAsDouble(one.getStages())) : "";
+        return one -> one.getStages().getJournalMillis() + one.getStages().getQueueMillis() > 0
+                ? millis(time.applyAsDouble(one.getStages()))
+                : "";
     }
 
     private static String millis(double millis) {

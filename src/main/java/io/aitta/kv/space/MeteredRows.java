@@ -328,11 +328,6 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
                 || busyNanos >= ENTRY_NANOS;
     }
 
-    /** The time that all operations so far have taken, as of the last check of the time limit. */
-    public long busyNanos() {
-        return busyNanos;
-    }
-
     /** Whether the current operation alone has used up the time of an entry. */
     public boolean isOperationSlow() {
         return usedNanos() >= ENTRY_NANOS;

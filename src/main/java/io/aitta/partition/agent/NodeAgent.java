@@ -12,6 +12,7 @@ import io.aitta.kv.space.AffectedTurns;
 import io.aitta.metrics.LoadHistory;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.ProcessResources;
+import io.aitta.metrics.TopLists;
 import io.aitta.metrics.TrafficWindow;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LocalReplicas;
@@ -311,6 +312,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         }
         if (query.getHistory()) {
             report.addAllHistory(history.samples(System.nanoTime()));
+        }
+        if (query.hasTop()) {
+            report.setTop(TopLists.of(node.metrics().sampler().window(System.nanoTime()), query.getTop()));
         }
         if (query.hasSlowLog()) {
             var wanted = query.getSlowLog();

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * actor has terminated.
  */
 public final class InFlightWrites {
-    /** A response includes its {@link WriteStages} only if the write took at least this long, or has a slow neighbor. */
+    /** A response includes its {@link WriteStages} only if the write took at least this long, or there is an execution to report. */
     private static final long REPORT_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     /** A write that runs for this long is named to the writes that wait for it. */
@@ -217,7 +217,11 @@ public final class InFlightWrites {
                         : stages.withExecution(batch.timed().stream()
                                 .mapToLong(Evaluator.Timed::nanos)
                                 .sum()));
-        return stages.totalNanos() >= REPORT_THRESHOLD_NANOS || slow != null ? stages : null;
+        return stages.totalNanos() >= REPORT_THRESHOLD_NANOS
+                        || slow != null
+                        || !batch.timed().isEmpty()
+                ? stages
+                : null;
     }
 
     /**

@@ -7,6 +7,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.AppliedRemovals;
+import io.aitta.kv.Evaluator;
 import io.aitta.kv.Queries;
 import io.aitta.kv.ReadAttempts;
 import io.aitta.kv.RemovalHistory;
@@ -213,7 +214,14 @@ public final class ReadGate {
      * @throws KeyLocked if the read must wait for the release of a lock
      */
     public Optional<Result> read(List<GetOperation> gets, ReadLevel level) {
-        return readChecked(level, permission -> readApplied(gets, level, permission), unused -> {});
+        return gets.size() == 1 && isCommand(gets.get(0))
+                ? readFirst(gets, level)
+                : readChecked(level, permission -> readApplied(gets, level, permission), unused -> {});
+    }
+
+    /** Whether a read may run for long, so that its outcome reports its execution time. */
+    private static boolean isCommand(GetOperation get) {
+        return !Queries.needsOnlyValue(get) && (get.hasRedis() || get.hasAttempt());
     }
 
     /**
@@ -229,6 +237,7 @@ public final class ReadGate {
 
     private Result readForOneTimeSlice(List<GetOperation> gets, ReadLevel level, Permission permission) {
         long begun = clock.nanos();
+        long now = begun;
         var outcomes = new ArrayList<GetOutcome>();
         long bytes = 0;
         do {
@@ -243,15 +252,18 @@ public final class ReadGate {
                 }
                 break;
             }
+            long before = now;
+            now = clock.nanos();
+            if (now - before >= Evaluator.Timed.MIN_NANOS && isCommand(gets.get(outcomes.size()))) {
+                outcome = outcome.toBuilder().setExecutionNanos(now - before).build();
+            }
             outcomes.add(outcome);
             bytes += outcome.getSerializedSize();
             if (gets.get(outcomes.size() - 1).hasAttempt() && !outcome.hasAttempt()) {
                 // The declined request may write, and the later requests of its connection must see that write.
                 break;
             }
-        } while (outcomes.size() < gets.size()
-                && bytes < SizeLimits.FIELDS_READ
-                && clock.nanos() - begun < TIME_SLICE_NANOS);
+        } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && now - begun < TIME_SLICE_NANOS);
         return new Result(outcomes, progress.newestIndex(), permission.isLease);
     }
 

@@ -22,7 +22,8 @@ import org.rocksdb.RocksDBException;
  * average size of the counted rows. For memtables, RocksDB estimates the number of rows, with an error of a fifth or
  * more for any range. Each bucket is estimated separately, so these errors largely cancel each other out.
  *
- * <p>The elements of collections are counted in the same way, in a second pass.
+ * <p>The elements of collections are counted in the same way, in a second pass. That pass also meets the chunks of large strings.
+ * If both are in one span and have not been flushed yet, the size may be off by a factor of two.
  *
  * <p>The error is typically below 5 % if keys and values have about the same size everywhere. Overwritten, removed and
  * expired rows count until they are compacted, so after many such writes the estimate may be several times too high.

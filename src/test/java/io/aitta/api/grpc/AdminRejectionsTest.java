@@ -27,6 +27,7 @@ import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetSlowLogRequest;
+import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -192,6 +193,9 @@ class AdminRejectionsTest {
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setLimit(1_001), "BAD_OPTION", "limit", "1000"),
+                no(GetTopRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(GetTopRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
+                no(GetTopRequest.newBuilder().setOrderValue(9), "BAD_OPTION", "order", "TopOrder"),
                 no(DescribePartitionRequest.newBuilder(), "BAD_TABLE_NAME", "table", "no table is named"),
                 no(
                         DescribePartitionRequest.newBuilder().setTable("users"),

@@ -61,7 +61,7 @@ class AdminRoutesTest {
             assertThat(route.method())
                     .as(route.name())
                     .isEqualTo(isRequest ? ApiRoute.Method.GET : ApiRoute.Method.POST);
-            var asked = List.of("GetSlowLog", "ListUsers").contains(route.name())
+            var asked = List.of("GetSlowLog", "GetTop", "ListUsers").contains(route.name())
                     ? HttpGuard.RequiredPermission.READ_AS_ADMIN
                     : HttpGuard.RequiredPermission.READ;
             assertThat(route.need())

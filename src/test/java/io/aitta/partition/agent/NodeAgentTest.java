@@ -161,6 +161,7 @@ class NodeAgentTest {
                 200_000_000,
                 "ok",
                 new WriteStages(1, 2, 3, 4),
+                0,
                 "id",
                 "",
                 SlowRequest.Sender.UNKNOWN,

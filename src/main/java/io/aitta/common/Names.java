@@ -1,5 +1,6 @@
 package io.aitta.common;
 
+import com.google.common.base.CharMatcher;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -51,9 +52,6 @@ public final class Names {
     /** A client's text for display: limited in length, and free of control characters. */
     public static String shortened(String text) {
         String shown = text.length() <= MAX_SHOWN ? text : text.substring(0, MAX_SHOWN) + "...";
-        return shown.codePoints()
-                .map(point -> Character.isISOControl(point) ? '?' : point)
-                .collect(StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append)
-                .toString();
+        return CharMatcher.javaIsoControl().replaceFrom(shown, '?');
     }
 }

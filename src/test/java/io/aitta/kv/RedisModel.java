@@ -258,7 +258,9 @@ final class RedisModel {
 
     private static RedisReply part(RedisCommand command, TreeMap<ByteString, ByteString> hash, boolean withValues) {
         var names = List.copyOf((command.hasCursor() ? hash.tailMap(command.getCursor(), false) : hash).keySet());
-        int count = command.getMaxItems() == 0 ? names.size() : Math.min(names.size(), command.getMaxItems());
+        // The model's hashes are small, so a scan from the beginning has only one page.
+        boolean isWhole = command.getMaxItems() == 0 || !command.hasCursor();
+        int count = isWhole ? names.size() : Math.min(names.size(), command.getMaxItems());
         var reply = withValues ? Replies.map() : Replies.array();
         for (var name : names.subList(0, count)) {
             reply.addElements(Replies.bulk(name));

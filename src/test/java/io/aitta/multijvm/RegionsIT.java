@@ -44,9 +44,14 @@ class RegionsIT {
             load.verify();
             stage.say("moved to west: %s", load.summary());
         }
-        var needless = shell.runLine("region failover east --yes-i-accept-loss");
-        assertThat(needless.status()).isEqualTo(3);
-        assertThat(needless.err()).contains("the cluster needs no failover");
+        // A node of east may still be restarting, with which it has handed the orchestrator over. The error then says
+        // to try again.
+        Await.pollingSlowly(() -> "a needless failover is rejected as such", LIMIT, () -> {
+            var needless = shell.runLine("region failover east --yes-i-accept-loss");
+            assertThat(needless.status()).isEqualTo(3);
+            assertThat(needless.err()).containsAnyOf("the cluster needs no failover", "NODE_NOT_UP");
+            return needless.err().contains("the cluster needs no failover");
+        });
 
         var table = cluster.client(LIMIT).table("default");
         long version = table.set("kept", "before").await();

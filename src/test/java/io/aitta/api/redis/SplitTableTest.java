@@ -55,10 +55,15 @@ class SplitTableTest extends RedisNodeFixture {
                 .execute("EVAL_RO", script, "2", "a", "b", "read-by-grpc")
                 .await();
         assertThat(byGrpc.getText().toStringUtf8()).isEqualTo("READ-BY-GRPC");
-        redis.call("EVAL", script, "2", "a", "b", "may-write");
 
-        assertThat(findInJournal("READ-DECLARED", "READ-UNDECLARED", "READ-BY-GRPC", "MAY-WRITE"))
-                .containsOnly("MAY-WRITE");
+        // The node is shared, so other tests can make it replace a segment during the search.
+        List<String> found = List.of();
+        for (int attempt = 0; attempt < 5 && !found.contains("MAY-WRITE"); attempt++) {
+            assertThat(found).isEmpty();
+            assertThat(redis.call("EVAL", script, "2", "a", "b", "may-write")).isEqualTo("MAY-WRITE");
+            found = findInJournal("READ-DECLARED", "READ-UNDECLARED", "READ-BY-GRPC", "MAY-WRITE");
+        }
+        assertThat(found).containsOnly("MAY-WRITE");
     }
 
     private static List<String> findInJournal(String... texts) throws IOException {

@@ -13,10 +13,16 @@ class LargeRowsTest {
     @Test
     void aLargeRowThatASeekHasReadStaysInTheBlockCache(@TempDir Path directory) throws RocksDBException {
         int rowBytes = 20 << 20;
-        var engine = Engine.open(directory, 256 << 20, 64 << 20, new Corruption());
+        var writer = open(directory);
         try (var flush = new FlushOptions().setWaitForFlush(true)) {
-            engine.db().put(new byte[] {2}, new byte[rowBytes]);
-            engine.db().flush(flush);
+            writer.db().put(new byte[] {2}, new byte[rowBytes]);
+            writer.db().flush(flush);
+        } finally {
+            writer.close(() -> {});
+        }
+        // The cache's usage includes the write buffer, which a flush releases in the background.
+        var engine = open(directory);
+        try {
             long before = engine.db().getLongProperty("rocksdb.block-cache-usage");
             try (var rows = engine.db().newIterator()) {
                 rows.seek(new byte[] {1});
@@ -26,5 +32,9 @@ class LargeRowsTest {
         } finally {
             engine.close(() -> {});
         }
+    }
+
+    private static Engine open(Path directory) {
+        return Engine.open(directory, 256 << 20, 64 << 20, new Corruption());
     }
 }

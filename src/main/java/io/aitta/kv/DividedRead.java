@@ -282,7 +282,7 @@ public final class DividedRead {
                     } catch (Rejected rejected) {
                         return rejected.outcome();
                     } catch (MeteredRows.LimitExceeded exceeded) {
-                        return new Rejected(exceeded.reason, exceeded.getMessage()).outcome();
+                        return Rejected.outcome(exceeded.reason, exceeded.getMessage());
                     }
                 });
     }

@@ -246,7 +246,8 @@ public final class ClientCommands {
         return to -> to.verbatim(lines);
     }
 
-    private static String userOf(Client client) {
+    /** The name of the client's user, or an empty string if the client has no caller yet. */
+    static String userOf(Client client) {
         var caller = client.caller;
         return caller == null ? "" : caller.name();
     }

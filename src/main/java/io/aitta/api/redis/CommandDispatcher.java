@@ -107,8 +107,7 @@ public final class CommandDispatcher {
 
     RequestContext context(Request request) {
         var context = new RequestContext(operations.get(request.command.name()), System.nanoTime());
-        var caller = request.client.caller;
-        context.setUser(caller == null ? "" : caller.name());
+        context.setUser(ClientCommands.userOf(request.client));
         context.addBytes(request.byteCount);
         context.setClient(request.client.address, request.client.name());
         context.setTable(request.command.keys() == Keys.NONE ? "" : request.client.table);

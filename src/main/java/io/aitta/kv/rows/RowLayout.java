@@ -138,7 +138,7 @@ public final class RowLayout {
     }
 
     private static void deleteFields(int bucket, KeySpan span, Writer rows) {
-        rows.deleteRange(row(bucket, FIELD, FieldKey.boundOf(span.from())), fieldsEnd(bucket, span));
+        rows.deleteRange(fieldsStart(bucket, span), fieldsEnd(bucket, span));
     }
 
     private static void writeValue(Change change, Writer rows) {

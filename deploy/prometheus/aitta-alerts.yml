@@ -152,7 +152,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} has an unusable certificate, token file or quota file"
+          summary: "Node {{ $labels.instance }} has an unusable certificate, token file or configuration file"
           description: "aitta check names the file. Correct it before the node restarts."
 
       # For a daily backup. Change both times to fit your schedule.

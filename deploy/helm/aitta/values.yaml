@@ -30,7 +30,7 @@ config: ""
 extraArgs: []
 # More environment variables for the nodes, such as [{name: AITTA_LOG_FORMAT, value: json}].
 extraEnv: []
-# More volumes for the nodes, for example with a quota file.
+# More volumes for the nodes, for example with a configuration of Logback.
 extraVolumes: []
 extraVolumeMounts: []
 # Options for the Java VM of a node. The heap is half of resources.limits.memory, unless -Xmx is given here.

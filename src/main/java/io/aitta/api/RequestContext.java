@@ -182,7 +182,7 @@ public final class RequestContext {
         return (host + " " + TextSanitizer.shortened(clientName)).strip();
     }
 
-    String user() {
+    public String user() {
         return user;
     }
 

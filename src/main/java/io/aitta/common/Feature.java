@@ -31,6 +31,9 @@ public enum Feature {
     /** A table can be replaced by a load: the service {@code Loads}, with its log entries, seals and topology records. */
     LOADS(5),
 
+    /** The topology has settings: {@code aitta config set}. */
+    CLUSTER_SETTINGS(5),
+
     /** A list that was edited in the middle stores the runs of its positions, in its metadata and in further rows. */
     LIST_RUNS(5),
 

@@ -79,7 +79,7 @@ final class ConfigKeyValidator {
             throw new ConfigException(path + " (" + ConfigSection.where(given.origin()) + ") is "
                     + (isSection ? "a section with keys of its own, not a value" : "one value, not a section"));
         }
-        if (isSection) {
+        if (isSection && !SettingKeys.MAPS.contains(path)) {
             ((ConfigObject) given)
                     .forEach((key, value) ->
                             check(value, ((ConfigObject) known).get(key), path + "." + ConfigUtil.joinPath(key)));
@@ -99,7 +99,8 @@ final class ConfigKeyValidator {
                         .orElse("; reference.conf lists and explains all keys"));
     }
 
-    private Optional<String> nearest(String path) {
+    /** The valid key or section that a misspelt one may stand for. */
+    Optional<String> nearest(String path) {
         int tolerable = Math.max(3, path.length() / 4);
         return paths.stream()
                 .min(Comparator.comparingInt(known -> Levenshtein.distance(path, known)))

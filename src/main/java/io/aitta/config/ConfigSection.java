@@ -2,11 +2,15 @@ package io.aitta.config;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigOrigin;
+import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -88,6 +92,27 @@ public final class ConfigSection {
     }
 
     /**
+     * The names in a section whose keys the operator chooses, each with the key by which the other methods read its value.
+     *
+     * @param checkName throws an {@link IllegalArgumentException} that says what would be right
+     */
+    public Map<String, String> names(Consumer<String> checkName) {
+        var keys = new TreeMap<String, String>();
+        for (var entry : root.getConfig(path).entrySet()) {
+            String name = String.join(".", ConfigUtil.splitPath(entry.getKey()));
+            try {
+                checkName.accept(name);
+            } catch (IllegalArgumentException invalid) {
+                throw new ConfigException(
+                        "a name in " + path + " (" + where(entry.getValue().origin()) + "): " + invalid.getMessage(),
+                        invalid);
+            }
+            keys.put(name, entry.getKey());
+        }
+        return keys;
+    }
+
+    /**
      * Throws unless {@code holds}, naming the key and the expected value. Use it for constraints that span several
      * settings.
      */
@@ -120,9 +145,11 @@ public final class ConfigSection {
         return full + " = " + value.unwrapped() + " (" + where(value.origin()) + ")";
     }
 
-    /** Where a value was set: FILE:LINE if known, otherwise a description of its origin. */
+    /** Where a value was set: {@code default}, FILE:LINE if known, or otherwise a description of its origin. */
     static String where(ConfigOrigin origin) {
-        if (origin.filename() != null) {
+        if (origin.resource() != null) {
+            return "default";
+        } else if (origin.filename() != null) {
             return origin.filename() + ":" + origin.lineNumber();
         }
         return origin.description();

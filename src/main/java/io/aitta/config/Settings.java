@@ -17,7 +17,7 @@ import java.util.Optional;
  * All settings of a node, checked once when it starts. Each of these sources takes precedence over those before it:
  * reference.conf (all keys with explanations), application.conf (internal settings), the operator's file, overrides,
  * and command-line options. System properties outside {@code aitta} take precedence over all, as Pekko's users expect.
- * Immutable.
+ * Immutable. {@link LiveSettings} has those that change while a node runs.
  *
  * @param config the merged and resolved configuration, for the actor system and for packages that read sections with
  *     {@link #section(String)}
@@ -95,10 +95,11 @@ public record Settings(
                         .withFallback(reference),
                 options);
         new ConfigKeyValidator(known).check(merged.root());
-        return read(merged);
+        String quotaFile = ConfigSection.of(merged, "aitta.security").string("quota-file");
+        return read(quotaFile.isEmpty() ? merged : merged.withFallback(QuotaFile.read(LocalPaths.of(quotaFile))));
     }
 
-    private static Settings read(Config merged) {
+    static Settings read(Config merged) {
         boolean hasSqlJournal =
                 !ConfigSection.of(merged, "aitta.journal").string("backend").equals("segments");
         var limits = LimitSettings.read(ConfigSection.of(merged, "aitta.limits"), hasSqlJournal);
@@ -166,7 +167,7 @@ public record Settings(
     private static Config overrides(Map<String, String> overrides, ConfigObject known, String origin) {
         Config config = ConfigFactory.empty();
         for (var entry : overrides.entrySet()) {
-            String key = entry.getKey();
+            String key = SettingKeys.pathOf(entry.getKey());
             try {
                 boolean isList =
                         known.toConfig().hasPath(key) && known.toConfig().getValue(key) instanceof ConfigList;

@@ -1,26 +1,22 @@
 package io.aitta.config;
 
-import com.typesafe.config.Config;
 import com.typesafe.config.ConfigRenderOptions;
-import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueType;
-import io.aitta.proto.v1.ConfigEntry;
 import io.aitta.proto.v1.GetConfigRequest;
 import io.aitta.proto.v1.GetConfigResponse;
-import java.util.List;
+import io.aitta.proto.v1.SettingValue;
 import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.regex.Pattern;
 
 /**
  * Lists a node's settings and where each was set, with secrets redacted. Implements {@code Http.GetConfig}.
- *
- * @param config the configuration of the running node
  */
-public record SettingsReport(Config config) {
-    private static final String ROOT = "aitta";
+public record SettingsReport(LiveSettings settings) {
     /**
      * Matches the last part of a key whose value is secret. {@link #NO_SECRET} has the exceptions, such as paths of
      * files.
@@ -35,43 +31,44 @@ public record SettingsReport(Config config) {
     private static final String MASK = "***";
 
     public CompletionStage<GetConfigResponse> getConfig(GetConfigRequest request) {
-        return CompletableFuture.completedFuture(GetConfigResponse.newBuilder()
-                .addAllSettings(of(config, request.getPrefix()))
-                .build());
+        var response = GetConfigResponse.newBuilder();
+        values().forEach((key, value) -> {
+            if (request.getPrefix().isEmpty() || SettingKeys.isWithin(key, request.getPrefix())) {
+                response.addSettingsBuilder()
+                        .setKey(key)
+                        .setValue(value.getValue())
+                        .setOrigin(value.getOrigin())
+                        .setSecret(isSecret(key));
+            }
+        });
+        return CompletableFuture.completedFuture(response.build());
     }
 
-    /**
-     * Returns the settings, sorted by key.
-     *
-     * @param prefix the key or section to list, such as {@code aitta.limits}; empty for all of {@code aitta}
-     */
-    static List<ConfigEntry> of(Config config, String prefix) {
-        return config.getConfig(ROOT).atPath(ROOT).entrySet().stream()
-                .filter(entry -> prefix.isEmpty()
-                        || entry.getKey().equals(prefix)
-                        || entry.getKey().startsWith(prefix.endsWith(".") ? prefix : prefix + "."))
-                .sorted(Map.Entry.comparingByKey())
-                .map(entry -> setting(entry.getKey(), entry.getValue()))
-                .toList();
+    /** All settings, sorted by key. */
+    public Map<String, SettingValue> values() {
+        var afterRestart = settings.afterRestart();
+        var values = new TreeMap<String, SettingValue>();
+        SettingKeys.valuesOf(settings.current().config()).forEach((key, value) -> {
+            var shown =
+                    SettingValue.newBuilder().setValue(text(key, value)).setOrigin(ConfigSection.where(value.origin()));
+            Optional.ofNullable(afterRestart.get(key)).ifPresent(next -> shown.setAfterRestart(text(key, next)));
+            values.put(key, shown.build());
+        });
+        return values;
     }
 
-    private static ConfigEntry setting(String key, ConfigValue value) {
-        boolean secret = isSecret(key);
+    private static String text(String key, ConfigValue value) {
         String text = value.valueType() == ConfigValueType.STRING
                 ? (String) value.unwrapped()
                 : value.render(ConfigRenderOptions.concise());
-        return ConfigEntry.newBuilder()
-                .setKey(key)
-                .setValue(secret ? text.isEmpty() ? "" : MASK : withoutSecrets(text))
-                .setOrigin(ConfigSection.where(value.origin()))
-                .setSecret(secret)
-                .build();
+        return isSecret(key) ? text.isEmpty() ? "" : MASK : withoutSecrets(text);
     }
 
     private static boolean isSecret(String key) {
-        var parts = ConfigUtil.splitPath(key);
-        String last = parts.get(parts.size() - 1);
-        return SECRET.matcher(last).matches() && !NO_SECRET.matcher(last).matches();
+        String last = key.substring(key.lastIndexOf('.') + 1);
+        return !SettingKeys.isLive(key)
+                && SECRET.matcher(last).matches()
+                && !NO_SECRET.matcher(last).matches();
     }
 
     private static String withoutSecrets(String text) {

@@ -61,7 +61,7 @@ public final class HealthMonitor implements ClusterHealth {
      * @param fsyncMillis see {@link FsyncProbe#millis()}
      * @param slowFsync the threshold for a slow disk: a disk whose fsync is faster is never considered slow
      */
-    public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Duration slowFsync) {}
+    public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Supplier<Duration> slowFsync) {}
 
     private record Verdict(
             NodeState state, boolean isConnected, boolean isHeard, Optional<Fault> fault, Optional<String> address) {

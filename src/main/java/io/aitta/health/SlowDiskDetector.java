@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Decides whether this node's disk is slow, from the current fsync latencies of all nodes. A disk is an <i>outlier</i>
@@ -27,15 +28,15 @@ final class SlowDiskDetector {
     /** A longer time between two observations is a pause of the process, which says nothing about the disk. */
     private static final long MAX_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private final long limitMillis;
+    private final Supplier<Duration> limit;
     private long observedAtNanos;
     private boolean isSlow;
 
     /** For how long the observations have contradicted {@link #isSlow}. */
     private long contraryNanos;
 
-    SlowDiskDetector(Duration limit, long nowNanos) {
-        limitMillis = limit.toMillis();
+    SlowDiskDetector(Supplier<Duration> limit, long nowNanos) {
+        this.limit = limit;
         observedAtNanos = nowNanos;
     }
 
@@ -46,7 +47,7 @@ final class SlowDiskDetector {
     void observe(long nowNanos, int ownMillis, int peerMillis) {
         long interval = Math.min(nowNanos - observedAtNanos, MAX_INTERVAL_NANOS);
         observedAtNanos = nowNanos;
-        boolean isAboveLimit = ownMillis >= limitMillis;
+        boolean isAboveLimit = ownMillis >= limit.get().toMillis();
         boolean isOutlier = isAboveLimit && peerMillis > 0 && ownMillis >= FACTOR * (long) peerMillis;
         if (isOutlier != isSlow) {
             contraryNanos += interval;
@@ -69,8 +70,9 @@ final class SlowDiskDetector {
         return isSlow
                 ? Optional.of(new Fault(
                         Fault.Kind.DISK_SLOW,
-                        "the disk of node " + self + " is slow: every fsync takes more than " + limitMillis
-                                + " ms, and at least " + FACTOR + " times as long as on other nodes"))
+                        "the disk of node " + self + " is slow: every fsync takes more than "
+                                + limit.get().toMillis() + " ms, and at least " + FACTOR
+                                + " times as long as on other nodes"))
                 : Optional.empty();
     }
 }

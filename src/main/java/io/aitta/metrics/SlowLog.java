@@ -39,6 +39,15 @@ public final class SlowLog {
                     .build();
         }
 
+        private long heapBytes() {
+            return command == null
+                    ? ENTRY_BYTES
+                    : ENTRY_BYTES
+                            + command.arguments.stream()
+                                    .mapToLong(argument -> ARGUMENT_OVERHEAD_BYTES + argument.size())
+                                    .sum();
+        }
+
         private boolean isCommandOf(Predicate<String> tables) {
             return command != null && tables.test(command.table);
         }
@@ -47,7 +56,12 @@ public final class SlowLog {
     /** The waiters of one write complete at about the same time, so only the newest entries are searched for them. */
     private static final int SEARCHED_ENTRIES = 32;
 
-    private final int maxCapacity;
+    /** The entries of Redis commands can be ten times as large as others, so the log also limits its heap. */
+    private static final long MAX_BYTES = 16 << 20;
+
+    private static final int ENTRY_BYTES = 600;
+    private static final int ARGUMENT_OVERHEAD_BYTES = 48;
+
     private final Counter entered;
 
     @GuardedBy("this")
@@ -62,13 +76,21 @@ public final class SlowLog {
     @GuardedBy("this")
     private long nextId;
 
+    @GuardedBy("this")
+    private long bytes;
+
     SlowLog(MetricsSettings settings, MeterRegistry registry) {
         this.entered = Counter.builder("aitta.slow.requests")
                 .description("Requests that took longer than aitta.slow-log.threshold")
                 .register(registry);
-        this.thresholdNanos = settings.slowThreshold().toNanos();
-        this.maxCapacity = settings.slowEntries();
-        this.capacity = maxCapacity;
+        configure(settings);
+    }
+
+    /** Takes the threshold and the capacity from the settings. */
+    public synchronized void configure(MetricsSettings settings) {
+        thresholdNanos = settings.slowThreshold().toNanos();
+        capacity = settings.slowEntries();
+        trim();
     }
 
     /** Whether a request with this duration belongs in the log. */
@@ -77,29 +99,14 @@ public final class SlowLog {
         return threshold >= 0 && nanos >= threshold;
     }
 
+    /** Negative if the log is off. */
     public long thresholdNanos() {
         return thresholdNanos;
-    }
-
-    /** @param nanos the duration from which a request counts as slow; negative to log nothing */
-    public void setThresholdNanos(long nanos) {
-        thresholdNanos = nanos;
     }
 
     /** The number of entries that are kept. */
     public synchronized int capacity() {
         return capacity;
-    }
-
-    /** The configured capacity, which bounds the log's memory. */
-    public int maxCapacity() {
-        return maxCapacity;
-    }
-
-    /** @param entries the number of entries to keep, from 0 to {@link #maxCapacity} */
-    public synchronized void setCapacity(int entries) {
-        capacity = entries;
-        trim();
     }
 
     /** @param command the details for SLOWLOG; null unless the request is a Redis command */
@@ -114,13 +121,14 @@ public final class SlowLog {
             }
         }
         newestFirst.addFirst(new Entry(nextId++, request, command, 0));
+        bytes += newestFirst.getFirst().heapBytes();
         trim();
     }
 
     @GuardedBy("this")
     private void trim() {
-        while (newestFirst.size() > capacity) {
-            newestFirst.removeLast();
+        while (newestFirst.size() > capacity || bytes > MAX_BYTES) {
+            bytes -= newestFirst.removeLast().heapBytes();
         }
     }
 
@@ -144,5 +152,6 @@ public final class SlowLog {
     public synchronized void forgetCommands(Predicate<String> tables) {
         newestFirst.replaceAll(entry ->
                 entry.isCommandOf(tables) ? new Entry(entry.id, entry.request, null, entry.furtherWaiters) : entry);
+        bytes = newestFirst.stream().mapToLong(Entry::heapBytes).sum();
     }
 }

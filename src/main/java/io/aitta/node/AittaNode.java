@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,6 +50,9 @@ public final class AittaNode implements AutoCloseable {
     private volatile Node node;
     /** How the node was last told to stop; empty until then. */
     private volatile Optional<Consumer<Node>> stopRequest = Optional.empty();
+
+    /** The settings that the last successful {@link #reload} has read; empty until then. */
+    private volatile Optional<Settings> reloaded = Optional.empty();
 
     private AittaNode(Settings settings, DataDirectory directory, boolean isTemporary) {
         node = Node.start(settings, directory);
@@ -123,6 +127,7 @@ public final class AittaNode implements AutoCloseable {
                 NodeStorage.reset(directory);
                 node = Node.start(settings, directory);
             }
+            reloaded.ifPresent(files -> node.reload(() -> files));
             // A stop request may have gone to the previous instance.
             stopRequest.ifPresent(stop -> stop.accept(node));
         }
@@ -207,6 +212,22 @@ public final class AittaNode implements AutoCloseable {
 
     public Path dataDir() {
         return settings.node().dataDir();
+    }
+
+    /**
+     * Reads the node's files again, and uses their live settings. If the files are invalid, the node logs why, and keeps its
+     * settings.
+     */
+    synchronized void reload(Supplier<Settings> files) {
+        try {
+            reloaded = Optional.of(node.reload(files));
+            log.info("Reloaded the configuration");
+        } catch (ConfigException | com.typesafe.config.ConfigException invalid) {
+            log.error(
+                    "Reloading the configuration failed, and the old settings stay in use: {}. Correct that before this"
+                            + " node restarts, and send SIGHUP again",
+                    invalid.getMessage());
+        }
     }
 
     /** The {@link Node} that is running now. Each restart creates a new one. */

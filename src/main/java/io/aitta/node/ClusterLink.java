@@ -2,6 +2,7 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.config.BindFailures;
+import io.aitta.config.HealthSettings;
 import io.aitta.config.Settings;
 import io.aitta.health.ClusterEventListener;
 import io.aitta.health.FsyncProbe;
@@ -59,6 +60,8 @@ record ClusterLink(
         base.lifecycle().started(system);
 
         var view = TopologyView.start(system, file);
+        // This precedes the replicas, which would otherwise trim their binlogs by the retention of the file.
+        base.opened(view.subscribe(topology -> base.live().setClusterValues(topology.settings())));
         var addresses = RememberedAddresses.load(base.self(), node, portOf(system), view.current(), file);
         var monitor = monitorHealth(base, system);
         base.opened(view.subscribe(topology -> monitor.setDistant(new Regions(topology).distantNodes())));
@@ -125,7 +128,7 @@ record ClusterLink(
                 new HealthMonitor.Disks(
                         base.resources().stalls()::fault,
                         probe::millis,
-                        base.sections().health().slowFsync()),
+                        base.live().follow(now -> HealthSettings.read(now).slowFsync())),
                 ArteryConnections.start(system)::reopen,
                 base.resources().clock()::nanos);
         CriticalActors.start(system, ClusterEventListener.create(started), "aitta-cluster-watch", Props.empty());

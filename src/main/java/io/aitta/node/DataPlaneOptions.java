@@ -1,6 +1,6 @@
 package io.aitta.node;
 
-import io.aitta.config.Settings;
+import io.aitta.config.LiveSettings;
 import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.flow.StallDetector;
 import io.aitta.partition.replica.host.ReplicaSettings;
@@ -26,11 +26,12 @@ public record DataPlaneOptions(
         Duration checkpointInterval,
         long checkpointBytes,
         Duration stallLimit) {
-    static DataPlaneOptions read(Settings settings, ReplicaSettings replica) {
+    static DataPlaneOptions read(LiveSettings live, ReplicaSettings replica) {
+        var settings = live.current();
         return new DataPlaneOptions(
                 replica.replication(),
                 replica.limits(),
-                SnapshotSettings.read(settings),
+                SnapshotSettings.read(live),
                 ScanSettings.read(settings),
                 SweeperSettings.read(settings),
                 replica.checkpointInterval(),

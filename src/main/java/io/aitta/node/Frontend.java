@@ -9,7 +9,6 @@ import io.aitta.orchestrator.FailoverCalls;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.RegionFailover;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -43,7 +42,7 @@ record Frontend(
                 link.monitor(),
                 security.protection().access(),
                 data.agents(),
-                Duration.ofNanos(base.metrics().slowLog().thresholdNanos()),
+                base.live(),
                 data.router(),
                 settings.limits(),
                 OrchestratorSettings.splits(settings.config()),
@@ -64,7 +63,7 @@ record Frontend(
                 admission,
                 base.metrics(),
                 health);
-        var servers = Servers.open(settings, security, backend, base.lifecycle());
+        var servers = Servers.open(base.live(), security, backend, base.lifecycle());
         var ports = servers.ports(link.port(), link.peers().port());
         return new Frontend(servers, ports, messages, tables, admission, backups, health);
     }

@@ -9,7 +9,7 @@ import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.rocksdb.StoreException;
 import java.io.UncheckedIOException;
 import java.util.HashMap;
-import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -33,8 +33,8 @@ public final class Main {
     private Main() {}
 
     /**
-     * Runs a node until the process is told to stop (SIGTERM, SIGINT), or until it cannot continue. Errors are printed
-     * on standard error.
+     * Runs a node until the process is told to stop (SIGTERM, SIGINT), or until it cannot continue. SIGHUP reloads
+     * the node's files. Errors are printed on standard error.
      *
      * @return the exit status: 0 if it was told to stop; 2 if a setting is invalid; 3 if the node was rejected or lacks
      *     something that it needs
@@ -42,7 +42,7 @@ public final class Main {
     public static int run(ServeOptions options) {
         var signalled = new CompletableFuture<Void>();
         var ended = new CompletableFuture<Void>();
-        // For SIGHUP and System.exit. The JVM exits once its shutdown hooks return, so
+        // For System.exit. The JVM exits once its shutdown hooks return, so
         // wait until the files are closed and the log is flushed.
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(
@@ -51,9 +51,16 @@ public final class Main {
                             ended.join();
                         },
                         "aitta-stop"));
-        Runnable restoreSignals = onStopSignal(() -> signalled.complete(null));
+        var started = new CompletableFuture<AittaNode>();
+        Runnable stop = () -> signalled.complete(null);
+        Runnable reload = () -> started.thenAccept(node -> node.reload(() -> Settings.load(options)))
+                .exceptionally(failure -> {
+                    log.error("Reloading the configuration failed with an unexpected error", failure);
+                    return null;
+                });
+        Runnable restoreSignals = onSignals(Map.of("TERM", stop, "INT", stop, "HUP", reload));
         try {
-            return run(options, signalled);
+            return run(options, started, signalled);
         } finally {
             try {
                 Logback.flush();
@@ -70,10 +77,10 @@ public final class Main {
      *
      * @return restores the previous handlers
      */
-    private static Runnable onStopSignal(Runnable stop) {
+    private static Runnable onSignals(Map<String, Runnable> handlers) {
         var previous = new HashMap<String, Object>();
-        for (String signal : List.of("TERM", "INT")) {
-            Object handler = Signals.register(signal, stop);
+        handlers.forEach((signal, action) -> {
+            Object handler = Signals.register(signal, action);
             if (handler == null) {
                 log.warn(
                         "SIG{} will kill this node without a graceful shutdown, because the JVM runs with -Xrs",
@@ -81,14 +88,16 @@ public final class Main {
             } else {
                 previous.put(signal, handler);
             }
-        }
+        });
         return () -> previous.forEach(Signals::unregister);
     }
 
-    private static int run(ServeOptions options, CompletableFuture<Void> signalled) {
+    private static int run(
+            ServeOptions options, CompletableFuture<AittaNode> started, CompletableFuture<Void> signalled) {
         try {
             checkLogFormat(System.getenv("AITTA_LOG_FORMAT"));
             var node = AittaNode.start(Settings.load(options), false);
+            started.complete(node);
             signalled.thenRun(node::requestStop);
             node.awaitStop();
             return DONE;

@@ -40,6 +40,7 @@ import org.slf4j.LoggerFactory;
 final class Node implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Node.class);
 
+    private final NodeBase base;
     private final Lifecycle lifecycle;
     private final Frontend frontend;
     private final Optional<LostFileRecovery> lostFiles;
@@ -47,6 +48,7 @@ final class Node implements AutoCloseable {
     private Node(NodeBase base) {
         // The only cycle: replicas and the admin API call the orchestrator, which needs the router and the ports.
         var orchestrator = new CompletableFuture<OrchestratorClient>();
+        this.base = base;
         lifecycle = base.lifecycle();
         lostFiles = LostFileRecovery.open(base);
         var link = ClusterLink.open(base);
@@ -185,6 +187,11 @@ final class Node implements AutoCloseable {
 
     Optional<String> readinessProblem() {
         return frontend.health().readinessProblem();
+    }
+
+    /** See {@link NodeBase#reload}. */
+    Settings reload(Supplier<Settings> files) {
+        return base.reload(files);
     }
 
     /** See {@link AittaNode#abort}. {@link #awaitEnd} waits for the end. */

@@ -1,10 +1,14 @@
 package io.aitta.node;
 
+import io.aitta.api.http.LogLevels;
 import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.config.ClusterVersionFile;
+import io.aitta.config.ConfigException;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.HealthSettings;
+import io.aitta.config.LiveSettings;
+import io.aitta.config.QuotaSettings;
 import io.aitta.config.Settings;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
@@ -16,7 +20,9 @@ import io.aitta.partition.replica.NodeResources;
 import io.aitta.partition.replica.cold.ColdReads;
 import io.aitta.partition.replica.host.ReplicaSettings;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.record.v1.SecurityReport;
 import io.aitta.security.Security;
+import io.aitta.security.SecuritySettings;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.topology.Topology;
 import java.nio.file.Path;
@@ -25,14 +31,17 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * What a node has before it opens any port: its settings, its credentials, its metrics and its storage.
  *
+ * @param settings those with which the node has started; {@code live} has the changes since
  * @param startupState the state of the storage when the node started
  */
 record NodeBase(
         Settings settings,
+        LiveSettings live,
         Sections sections,
         DataDirectory directory,
         Lifecycle lifecycle,
@@ -49,12 +58,13 @@ record NodeBase(
             HealthSettings health,
             MetricsSettings metrics,
             Duration warmUp) {
-        static Sections read(Settings settings) {
-            var replica = ReplicaSettings.read(settings);
+        static Sections read(LiveSettings live) {
+            var settings = live.current();
+            var replica = ReplicaSettings.read(live);
             return new Sections(
                     OrchestratorSettings.from(settings.config()),
                     replica,
-                    DataPlaneOptions.read(settings, replica),
+                    DataPlaneOptions.read(live, replica),
                     HealthSettings.read(settings),
                     MetricsSettings.read(settings),
                     settings.section("aitta.node").duration("warm-up", Duration.ZERO, Duration.ofHours(1)));
@@ -78,11 +88,15 @@ record NodeBase(
                 () -> new ClusterFile(directory.path()).cachedTopology().map(Topology::clusterVersion));
         String self = directory.identity().nodeId().value();
         var security = lifecycle.opened(Security.open(settings));
-        var sections = Sections.read(settings);
+        var live = new LiveSettings(settings);
+        var sections = Sections.read(live);
+        live.follow(QuotaSettings::read, security.protection().quotas()::replace);
+        LogLevels.follow(live);
         var forced = new ForcedRecovery(settings, directory);
         var metrics = lifecycle.opened(new Metrics(sections.metrics(), Tracing.of(settings, self), self));
+        live.follow(MetricsSettings::read, metrics.slowLog()::configure);
         var corruption = new Corruption();
-        var storage = lifecycle.opened(NodeStorage.open(settings, directory, metrics.journal(), corruption));
+        var storage = lifecycle.opened(NodeStorage.open(live, directory, metrics.journal(), corruption));
         var coldReads =
                 new ColdReads(storage.store().diskLatency(), sections.replica().ioThreads());
         var resources = NodeResources.create(new NodeClock(), new HeapBudget(), coldReads, corruption);
@@ -97,11 +111,37 @@ record NodeBase(
             resources.participation().suspend();
         }
         return new NodeBase(
-                settings, sections, directory, lifecycle, security, metrics, resources, storage, startupState);
+                settings, live, sections, directory, lifecycle, security, metrics, resources, storage, startupState);
     }
 
     NodeId self() {
         return directory.identity().nodeId();
+    }
+
+    /**
+     * Uses the node's files as they are now: see {@link AittaNode#reload}.
+     *
+     * @throws ConfigException if a setting is invalid, even one that needs a restart; nothing changes then
+     */
+    Settings reload(Supplier<Settings> files) {
+        security.reloadSoon();
+        return live.reload(() -> {
+            Settings loaded = files.get();
+            Sections.read(new LiveSettings(loaded));
+            SecuritySettings.read(loaded);
+            return loaded;
+        });
+    }
+
+    /** The files that are unusable now, including the configuration, and whom this node trusts. */
+    SecurityReport filesReport() {
+        var report = security.report().toBuilder();
+        if (live.hasRejectedFiles()) {
+            // The reason may quote a secret, and the owner of any token can read this.
+            report.addUnusableFiles("its configuration is invalid, and the node's log says why (the node reads it"
+                    + " again at the next SIGHUP)");
+        }
+        return report.build();
     }
 
     /** See {@link Lifecycle#opened}. */

@@ -36,7 +36,8 @@ final class NodeDisk implements Disk {
         var budget = new RetentionBudget(settings, storage, reserveBytes);
         var compactor = new LowSpaceCompactor(storage, reserveBytes);
         var resources = base.resources();
-        retention = new BinlogRetention(resources.replicas(), resources.clock(), cluster, budget, settings.keepAge());
+        retention = new BinlogRetention(resources.replicas(), resources.clock(), cluster, budget, () -> settings.get()
+                .keepAge());
         monitor = base.opened(
                 new DiskMonitor(storage.store(), storage.directories(), minFreeBytes, reserveBytes, space -> {
                     publish(space);

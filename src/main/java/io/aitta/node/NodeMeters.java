@@ -131,7 +131,7 @@ final class NodeMeters {
     void ofSecurityFiles(Supplier<SecurityReport> report) {
         gauge(
                 "aitta.security.unusable.files",
-                "Certificates, token files and quota files that have failed validation",
+                "Certificates, token files and reloaded configuration files that have failed validation",
                 report,
                 source -> source.get().getUnusableFilesCount());
     }

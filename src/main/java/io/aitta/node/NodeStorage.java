@@ -8,6 +8,7 @@ import io.aitta.common.NodeId;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.Directories;
 import io.aitta.config.DurableFile;
+import io.aitta.config.LiveSettings;
 import io.aitta.config.LocalPaths;
 import io.aitta.config.ResourceUnavailableException;
 import io.aitta.config.Settings;
@@ -54,6 +55,7 @@ final class NodeStorage implements AutoCloseable {
      */
     private static final String SET_ASIDE_PREFIX = "discarded-";
 
+    private final LiveSettings live;
     private final Settings settings;
     private final NodeId self;
     private final JournalMetrics metrics;
@@ -67,8 +69,9 @@ final class NodeStorage implements AutoCloseable {
     private RocksStore store;
 
     @SuppressWarnings("NullAway.Init") // open sets the journal and the store. If it fails, only close is called.
-    private NodeStorage(Settings settings, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
-        this.settings = settings;
+    private NodeStorage(LiveSettings live, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
+        this.live = live;
+        this.settings = live.current();
         this.self = directory.identity().nodeId();
         this.metrics = metrics;
         this.corruption = corruption;
@@ -85,7 +88,8 @@ final class NodeStorage implements AutoCloseable {
      * @throws StoreException likewise for the store
      * @throws ResourceUnavailableException if the binlogs are missing
      */
-    static NodeStorage open(Settings settings, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
+    static NodeStorage open(
+            LiveSettings settings, DataDirectory directory, JournalMetrics metrics, Corruption corruption) {
         var storage = new NodeStorage(settings, directory, metrics, corruption);
         try {
             Directories.delete(storage.scratchDir);
@@ -190,7 +194,7 @@ final class NodeStorage implements AutoCloseable {
     }
 
     private void open(Config journalConfig, Path storeDirectory) {
-        var sizes = ReplicaSettings.read(settings);
+        var sizes = ReplicaSettings.read(live);
         journal = Journal.open(journalConfig, metrics, corruption);
         LuaLibrary.setFallbackDirectory(storeDirectory);
         store = RocksStore.open(
@@ -198,7 +202,7 @@ final class NodeStorage implements AutoCloseable {
                 sizes.blockCacheBytes(),
                 sizes.writeBufferBytes(),
                 sizes.rowCacheBytes(),
-                settings.executionTime(),
+                live.executionNanos(),
                 corruption);
     }
 

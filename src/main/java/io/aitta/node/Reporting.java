@@ -1,6 +1,7 @@
 package io.aitta.node;
 
 import io.aitta.common.HeapShare;
+import io.aitta.config.SettingsReport;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.resources.RoleLog;
@@ -50,13 +51,14 @@ record Reporting(
                 base.metrics(),
                 gauges,
                 base.security()::certificates,
-                this::conditions);
+                this::conditions,
+                new SettingsReport(base.live()));
         NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
     }
 
     private NodeReport conditions() {
         return NodeReport.newBuilder()
-                .setSecurity(base.security().report())
+                .setSecurity(base.filesReport())
                 .setMembership(membership())
                 .setRetention(disk.retention().lastReport())
                 .setBackup(frontend.backups().progress())
@@ -106,7 +108,7 @@ record Reporting(
         meters.ofServers(frontend.admission(), replicas, storage.journal(), frontend.health()::isReady);
         frontend.servers().redis().ifPresent(meters::ofRedis);
         meters.ofCertificates(base.security()::certificates);
-        meters.ofSecurityFiles(base.security()::report);
+        meters.ofSecurityFiles(base::filesReport);
         meters.ofReplicas(replicas, resources.elections());
         meters.ofLanes(resources.counters());
         meters.ofRetention(disk.retention());

@@ -4,16 +4,17 @@ import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.storage.journal.Journal;
 import java.io.File;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /** The disk space that the binlogs of a node may take, in bytes, as of the last {@link #measure}. Thread-safe. */
 final class RetentionBudget implements LongSupplier {
-    private final RetentionSettings settings;
+    private final Supplier<RetentionSettings> settings;
     private final Journal journal;
     private final File disk;
     private final long reserveBytes;
     private volatile long bytes = Long.MAX_VALUE;
 
-    RetentionBudget(RetentionSettings settings, NodeStorage storage, long reserveBytes) {
+    RetentionBudget(Supplier<RetentionSettings> settings, NodeStorage storage, long reserveBytes) {
         this.settings = settings;
         this.journal = storage.journal();
         this.disk = storage.journalDisk().toFile();
@@ -30,7 +31,8 @@ final class RetentionBudget implements LongSupplier {
             return;
         }
         var capacity = journal.maxSegmentBytes();
-        long allowed = Math.min(settings.configuredBytes(total, capacity.isEmpty()), capacity.orElse(Long.MAX_VALUE));
+        long allowed =
+                Math.min(settings.get().configuredBytes(total, capacity.isEmpty()), capacity.orElse(Long.MAX_VALUE));
         bytes = journal.binlogs().isOnLocalDisk()
                 ? Math.min(
                         allowed, RetentionSettings.affordableBytes(total, free, journal.segmentBytes(), reserveBytes))

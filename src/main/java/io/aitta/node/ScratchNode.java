@@ -12,6 +12,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.config.LiveSettings;
 import io.aitta.config.Settings;
 import io.aitta.health.ClusterHealth;
 import io.aitta.health.HealthMonitor;
@@ -77,7 +78,7 @@ final class ScratchNode {
     private final NodeId id;
     private final long process = new SecureRandom().nextLong();
     private final String incarnation = UUID.randomUUID().toString();
-    private final Settings settings;
+    private final LiveSettings live;
     private final NodeBase.Sections sections;
     private final Closer opened;
     private final Metrics metrics;
@@ -93,9 +94,9 @@ final class ScratchNode {
     /** @param opened gets all that must be closed, also by the other methods */
     ScratchNode(NodeId id, Settings settings, Path directory, Closer opened) throws IOException {
         this.id = id;
-        this.settings = settings;
+        this.live = new LiveSettings(settings);
         this.opened = opened;
-        sections = NodeBase.Sections.read(settings);
+        sections = NodeBase.Sections.read(live);
         var sizes = sections.replica();
         var corruption = new Corruption();
         metrics = new Metrics(sections.metrics(), Tracing.off(), id.value());
@@ -110,7 +111,7 @@ final class ScratchNode {
                 sizes.blockCacheBytes(),
                 sizes.writeBufferBytes(),
                 sizes.rowCacheBytes(),
-                settings.executionTime(),
+                live.executionNanos(),
                 corruption);
         opened.register(store::close);
         store.skipFlushAtClose();
@@ -168,7 +169,7 @@ final class ScratchNode {
                 call -> {
                     throw noService();
                 },
-                new AdmissionControl(settings.limits()),
+                new AdmissionControl(live.current().limits()),
                 metrics,
                 health);
     }
@@ -178,8 +179,7 @@ final class ScratchNode {
     }
 
     private HealthMonitor monitorHealth(List<ClusterHealth.Member> members) {
-        var disks = new HealthMonitor.Disks(
-                Optional::empty, () -> 0, sections.health().slowFsync());
+        var disks = new HealthMonitor.Disks(Optional::empty, () -> 0, sections.health()::slowFsync);
         var monitor = new HealthMonitor(id, process, disks, address -> {}, System::nanoTime, NOPLogger.NOP_LOGGER);
         monitor.membersChanged(members);
         system.scheduler().scheduleWithFixedDelay(TICK, TICK, monitor::tick, system.executionContext());
@@ -193,7 +193,7 @@ final class ScratchNode {
                 resources.clock(),
                 () -> ClusterFacts.UNKNOWN,
                 () -> BINLOG_BYTES,
-                sections.replica().retention().keepAge());
+                sections.replica().retention().get()::keepAge);
         return new Environment(
                 system,
                 resources,
@@ -211,7 +211,7 @@ final class ScratchNode {
 
     /** Call it once, after {@link #start}. */
     Servers.DataPorts openPorts(PortSecurity protection) {
-        var ports = Servers.openDataPorts(settings, protection, requireNonNull(backend), system);
+        var ports = Servers.openDataPorts(live, protection, requireNonNull(backend), system);
         // The gRPC port closes with the actor system, but the Redis port has threads of its own.
         ports.redis()
                 .ifPresent(redis -> opened.register(

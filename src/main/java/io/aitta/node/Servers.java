@@ -13,7 +13,6 @@ import io.aitta.api.http.HttpGuard;
 import io.aitta.api.http.HttpServer;
 import io.aitta.api.http.HttpService;
 import io.aitta.api.http.HttpSystem;
-import io.aitta.api.http.LogLevels;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
 import io.aitta.api.redis.Cursors;
@@ -25,6 +24,7 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.config.ConfigException;
 import io.aitta.config.ExternalSettings;
+import io.aitta.config.LiveSettings;
 import io.aitta.config.RedisSettings;
 import io.aitta.config.Settings;
 import io.aitta.config.SettingsReport;
@@ -83,10 +83,11 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
      * @param lifecycle gets the actor systems of the ports, to stop them when the node is closed
      * @throws ConfigException if a port cannot be opened
      */
-    static Servers open(Settings settings, Security security, Backend node, Lifecycle lifecycle) {
+    static Servers open(LiveSettings live, Security security, Backend node, Lifecycle lifecycle) {
+        var settings = live.current();
         var clients = supervised(NodeSystem.startForClients(settings.config()), node.system(), lifecycle);
-        var ports = openDataPorts(settings, security.protection(), node, clients);
-        return new Servers(ports.grpc(), ports.redis(), openHttp(settings, security, node, ports.grpc(), lifecycle));
+        var ports = openDataPorts(live, security.protection(), node, clients);
+        return new Servers(ports.grpc(), ports.redis(), openHttp(live, security, node, ports.grpc(), lifecycle));
     }
 
     /**
@@ -95,21 +96,21 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
      * @param clients the actor system that serves their connections
      */
     static DataPorts openDataPorts(
-            Settings settings, PortSecurity protection, Backend node, ActorSystem<Void> clients) {
+            LiveSettings live, PortSecurity protection, Backend node, ActorSystem<Void> clients) {
+        var settings = live.current();
         var system = node.system();
         var data = node.data();
         var router = data.router();
         var scripts = new ScriptRegistry(router);
         var keyBrowser = new KeyBrowser(router, scripts, node.tables(), settings.limits());
-        var settingsReport = new SettingsReport(settings.config());
-        var logLevels = new LogLevels();
+        var settingsReport = new SettingsReport(live);
         var bulk = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER));
         var changes = new ChangeTails(router, node.placements(), bulk, node.heap());
         PekkoHttpClasses.initialize();
         var grpc = await(GrpcServer.open(
                 clients,
                 settings.node().bind(),
-                settings.grpc(),
+                () -> live.current().grpc(),
                 node.admission(),
                 protection,
                 new GrpcServer.Services(
@@ -120,7 +121,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                         node.tables(),
                         node.admin(),
                         node.loads(),
-                        call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
+                        call -> new HttpService(keyBrowser, settingsReport, call),
                         node.health()::isReady,
                         node.metrics())));
         var cursors = new Cursors(node.self(), data.calls());
@@ -137,7 +138,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 node.admission(),
                 node.metrics(),
                 node.health()::isStarting,
-                settings.grpc().defaultDeadline(),
+                live::defaultDeadline,
                 settings.grpc().idleTimeout());
         return new DataPorts(grpc, openRedis(settings, protection, clients, forRedis));
     }
@@ -174,7 +175,8 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
     }
 
     private static HttpServer openHttp(
-            Settings settings, Security security, Backend node, GrpcServer grpc, Lifecycle lifecycle) {
+            LiveSettings live, Security security, Backend node, GrpcServer grpc, Lifecycle lifecycle) {
+        var settings = live.current();
         var members = ClusterHttpManagementRoutes.readOnly(Cluster.get(node.system()));
         var services = new HttpServer.Services(
                 node.health(),
@@ -183,7 +185,7 @@ record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {
                 node.admission(),
                 new RequestRecorder(node.metrics()),
                 ApiRoute.all(grpc::call),
-                settings.grpc().defaultDeadline(),
+                live::defaultDeadline,
                 List.of(node.metrics().route(), DashboardRoutes.create(), members));
         var system = supervised(HttpSystem.start(settings.config(), services), node.system(), lifecycle);
         return await(HttpServer.open(

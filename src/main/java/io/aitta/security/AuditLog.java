@@ -6,6 +6,9 @@ import com.google.protobuf.TextFormat;
 import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.HostPort;
 import io.aitta.common.UserSyntax;
+import io.aitta.config.LogLevelSettings;
+import io.aitta.config.SettingKeys;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.proto.v1.StoreScriptRequest;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -20,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * fill the disk, and reports how many it suppressed. Thread-safe.
  */
 public final class AuditLog {
-    public static final String LOGGER = "aitta.audit";
+    public static final String LOGGER = LogLevelSettings.AUDIT_LOGGER;
     static final int REJECTIONS_A_SECOND = 50;
     private static final int MAX_DETAIL = 400;
     private static final Logger log = LoggerFactory.getLogger(LOGGER);
@@ -65,6 +68,10 @@ public final class AuditLog {
         }
         if (shown instanceof StoreScriptRequest.Builder store && store.hasScript()) {
             store.getScriptBuilder().setSource(ByteString.copyFromUtf8("(redacted)"));
+        }
+        // The settings that need a restart include passwords.
+        if (shown instanceof SetSettingRequest.Builder set && !SettingKeys.isLive(SettingKeys.whole(set.getKey()))) {
+            set.setValue("(redacted)");
         }
         return TextFormat.printer().printToString(shown).replaceAll("\\s+", " ").strip();
     }

@@ -20,7 +20,12 @@ public record Grant(Role role, String tables) {
      * @param table the name of a table, or {@link #ALL} to ask whether the grant applies to all tables
      */
     boolean covers(String table) {
-        return tables.endsWith(ALL) ? table.startsWith(tables.substring(0, tables.length() - 1)) : table.equals(tables);
+        return matches(tables, table);
+    }
+
+    /** Whether a pattern like {@link #tables} includes a table. */
+    public static boolean matches(String pattern, String table) {
+        return pattern.endsWith(ALL) ? table.regionMatches(0, pattern, 0, pattern.length() - 1) : table.equals(pattern);
     }
 
     @Override

@@ -7,7 +7,7 @@ import java.util.Optional;
  * The security settings of a port.
  *
  * @param tls empty if connections are not encrypted
- * @param quotas the per-table rate limits
+ * @param quotas the rate limits of tables and users
  */
 public record PortSecurity(Authorizer access, AuditLog audit, Optional<Tls> tls, Quotas quotas) {
     /** No protection, for a port that only this machine can reach. */

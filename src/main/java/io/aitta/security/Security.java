@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -24,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tokens, quotas and certificates of a node. Their files are read again when they change. If a changed file is
+ * The tokens and certificates of a node. Their files are read again when they change. If a changed file is
  * unusable, the old settings stay in use, and the file is {@linkplain #report reported} until it is corrected. This has
  * its own thread, because reading files may block.
  *
@@ -50,9 +51,8 @@ public final class Security implements AutoCloseable {
         insecure = settings.insecure();
         var access = settings.tokens().map(this::tokens);
         var tls = settings.tls().map(this::tls);
-        var quotas = settings.quotas().map(this::quotas).orElseGet(Quotas::none);
         protection = new PortSecurity(
-                access.map(Authorizer.class::cast).orElse(Authorizer.OPEN), new AuditLog(), tls, quotas);
+                access.map(Authorizer.class::cast).orElse(Authorizer.OPEN), new AuditLog(), tls, Quotas.none());
         nodeTls = settings.nodeTls().map(this::tls);
         var hosts = Stream.concat(Stream.of(host), externalHost.stream()).toList();
         Stream.concat(
@@ -140,12 +140,6 @@ public final class Security implements AutoCloseable {
         return access;
     }
 
-    private Quotas quotas(Path file) {
-        var quotas = Quotas.read(file);
-        watched.add(new WatchedFiles("the quotas", List.of(file), false, () -> quotas.replace(Quotas.read(file))));
-        return quotas;
-    }
-
     private Tls tls(TlsFiles files) {
         var tls = Tls.load(files);
         certificates.add(tls);
@@ -196,6 +190,15 @@ public final class Security implements AutoCloseable {
             }
             replacements.forEach(Tls::use);
         }));
+    }
+
+    /** Checks the files for changes now instead of at the next interval. Never blocks. */
+    public void reloadSoon() {
+        try {
+            timer.execute(this::reloadChangedFiles);
+        } catch (RejectedExecutionException closed) {
+            log.debug("The files are not reloaded, because the node has stopped");
+        }
     }
 
     void reloadChangedFiles() {

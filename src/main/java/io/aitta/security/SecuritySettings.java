@@ -12,7 +12,6 @@ import java.util.Optional;
  *
  * @param insecure whether other machines may reach a node that is not protected
  * @param tokens the file of tokens; if absent, all requests are allowed
- * @param quotas the file of quotas; absent if there are none
  * @param tls for the ports that clients use: gRPC, HTTP and Redis; empty if they are not encrypted
  * @param issuers the authorities that clients trust, to validate the certificate of {@code tls}; empty if not known
  * @param nodeTls for connections between nodes; empty if they are not encrypted
@@ -21,7 +20,6 @@ import java.util.Optional;
 public record SecuritySettings(
         boolean insecure,
         Optional<Path> tokens,
-        Optional<Path> quotas,
         Optional<TlsFiles> tls,
         Optional<Path> issuers,
         Optional<TlsFiles> nodeTls,
@@ -34,7 +32,6 @@ public record SecuritySettings(
         return new SecuritySettings(
                 section.flag("insecure"),
                 file(section.string("token-file")),
-                file(section.string("quota-file")),
                 TlsFiles.read(settings.section(SECTION + ".tls"), SECTION + ".tls", false),
                 file(settings.section(SECTION + ".tls").string("issuers")),
                 TlsFiles.read(settings.section(SECTION + ".node-tls"), SECTION + ".node-tls", true),

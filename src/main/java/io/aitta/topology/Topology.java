@@ -223,6 +223,11 @@ public final class Topology {
         return users.stream().filter(user -> user.getName().equals(name)).findAny();
     }
 
+    /** The values from {@code aitta config set}, by key. */
+    public Map<String, String> settings() {
+        return otherFields.getSettingsMap();
+    }
+
     /** The ids of the clusters that this one has replaced by {@code --force-new-cluster}. */
     public List<String> formerClusterIds() {
         return otherFields.getFormerClusterIdsList();

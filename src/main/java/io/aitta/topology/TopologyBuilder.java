@@ -257,6 +257,16 @@ public final class TopologyBuilder {
         return this;
     }
 
+    public TopologyBuilder putSetting(String key, String value) {
+        otherFields.putSettings(key, value);
+        return this;
+    }
+
+    public TopologyBuilder removeSetting(String key) {
+        otherFields.removeSettings(key);
+        return this;
+    }
+
     public TopologyBuilder pauseBalancing(boolean paused) {
         balancingPaused = paused;
         return this;

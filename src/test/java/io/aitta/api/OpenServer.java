@@ -9,13 +9,13 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.api.admin.FakeAdmin;
 import io.aitta.api.grpc.GrpcServer;
 import io.aitta.api.http.HttpService;
-import io.aitta.api.http.LogLevels;
 import io.aitta.api.pubsub.Publisher;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.api.scripts.ScriptRegistry;
 import io.aitta.config.GrpcSettings;
 import io.aitta.config.LimitSettings;
 import io.aitta.config.SettingsReport;
+import io.aitta.config.TestSettings;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Tracing;
 import io.aitta.proto.v1.ErrorReason;
@@ -78,7 +78,7 @@ public final class OpenServer implements AutoCloseable {
                 OpenServer::httpService,
                 ready::get,
                 metrics);
-        server = GrpcServer.open(system, "127.0.0.1", grpc, admission, protection, services)
+        server = GrpcServer.open(system, "127.0.0.1", () -> grpc, admission, protection, services)
                 .toCompletableFuture()
                 .join();
         channel = newChannel();
@@ -89,7 +89,7 @@ public final class OpenServer implements AutoCloseable {
         var partitions = new FakePartitions();
         var keyBrowser =
                 new KeyBrowser(partitions, new ScriptRegistry(partitions), new Routing(new FakeTopology()), LIMITS);
-        return new HttpService(keyBrowser, new SettingsReport(ConfigFactory.empty()), new LogLevels(), call);
+        return new HttpService(keyBrowser, new SettingsReport(TestSettings.DEFAULTS), call);
     }
 
     /** A system with the threads that a node has for its clients. */

@@ -12,6 +12,13 @@ public final class TestSettings {
         return Settings.load(options(Optional.empty(), keys));
     }
 
+    /** For tests that neither change nor follow settings. */
+    public static final LiveSettings DEFAULTS = live(Map.of());
+
+    public static LiveSettings live(Map<String, String> keys) {
+        return new LiveSettings(with(keys));
+    }
+
     static ServeOptions options(Optional<Path> file, Map<String, String> keys) {
         return new ServeOptions(file, Map.of(), keys);
     }

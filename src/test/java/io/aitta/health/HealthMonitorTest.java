@@ -41,7 +41,7 @@ class HealthMonitorTest {
         Node(int number) {
             this.number = number;
             id = new NodeId("n" + number);
-            var disks = new HealthMonitor.Disks(() -> disk, () -> fsyncMillis, Duration.ofMillis(100));
+            var disks = new HealthMonitor.Disks(() -> disk, () -> fsyncMillis, () -> Duration.ofMillis(100));
             health = new HealthMonitor(id, number, disks, reconnects::add, () -> nanos);
         }
 

@@ -20,7 +20,7 @@ class LargeClusterHealthTest {
     private final HealthMonitor health = new HealthMonitor(
             NODES.get(0),
             0,
-            new HealthMonitor.Disks(Optional::empty, () -> 1, Duration.ofMillis(100)),
+            new HealthMonitor.Disks(Optional::empty, () -> 1, () -> Duration.ofMillis(100)),
             address -> {},
             () -> 0);
 

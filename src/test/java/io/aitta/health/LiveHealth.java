@@ -42,7 +42,7 @@ public final class LiveHealth implements AutoCloseable {
         var monitor = new HealthMonitor(
                 self,
                 Cluster.get(kit.system()).selfMember().uniqueAddress().longUid(),
-                new HealthMonitor.Disks(diskFault, () -> 0, Duration.ofMillis(100)),
+                new HealthMonitor.Disks(diskFault, () -> 0, () -> Duration.ofMillis(100)),
                 ArteryConnections.start(kit.system())::reopen,
                 System::nanoTime);
         kit.spawn(ClusterEventListener.create(monitor));

@@ -75,7 +75,7 @@ class SlowDiskDetectorTest {
 
     @Test
     void aPauseOfTheProcessIsNotASlowDisk() {
-        var detector = new SlowDiskDetector(Duration.ofMillis(100), 0);
+        var detector = new SlowDiskDetector(() -> Duration.ofMillis(100), 0);
         detector.observe(TimeUnit.MINUTES.toNanos(1), 300, 1);
         assertThat(detector.fault(new NodeId("n1"))).isEmpty();
     }
@@ -89,7 +89,7 @@ class SlowDiskDetectorTest {
         var own = new Probe(ownDisk);
         var peer = new Probe(peerDisk);
         var self = new NodeId("n1");
-        var detector = new SlowDiskDetector(Duration.ofMillis(100), 0);
+        var detector = new SlowDiskDetector(() -> Duration.ofMillis(100), 0);
         var changes = new ArrayList<Long>();
         for (long now = 0; now < 2 * UNTIL; now += 250) {
             detector.observe(TimeUnit.MILLISECONDS.toNanos(now), own.millisAt(now), peer.millisAt(now));

@@ -8,7 +8,7 @@ import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.ResourceUnavailableException;
-import io.aitta.config.Settings;
+import io.aitta.config.TestSettings;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.OfflineJournal;
@@ -126,6 +126,6 @@ class NodeStorageTest {
     }
 
     private static NodeStorage open(DataDirectory directory) {
-        return NodeStorage.open(Settings.of(Map.of()), directory, JournalMetrics.none(), new Corruption());
+        return NodeStorage.open(TestSettings.live(Map.of()), directory, JournalMetrics.none(), new Corruption());
     }
 }

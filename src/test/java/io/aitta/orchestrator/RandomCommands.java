@@ -11,8 +11,10 @@ import io.aitta.proto.v1.BeginLoadRequest;
 import io.aitta.proto.v1.CreateUserRequest;
 import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.RecordBackupRequest;
+import io.aitta.proto.v1.ResetSettingRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import io.aitta.security.Tokens;
@@ -105,7 +107,7 @@ final class RandomCommands {
             case 3 -> AdminRequests.setNodeWeight(node(), random.nextInt(5) - 1);
             case 4 -> AdminRequests.setNodeZone(node(), List.of("a", "b", "?").get(random.nextInt(3)));
             case 5 -> AdminRequests.drainNode(node(), perhaps(this::node));
-            case 6 -> AdminRequests.undrainNode(node());
+            case 6 -> random.nextBoolean() ? AdminRequests.undrainNode(node()) : settingCommand();
             case 7, 8 -> AdminRequests.removeNode(node(), random.nextBoolean());
             case 9 -> AdminRequests.setReplicas(table(), random.nextInt(9));
             case 10 -> AdminRequests.setLearners(table(), random.nextBoolean() ? "a" : "b", random.nextInt(3));
@@ -302,5 +304,15 @@ final class RandomCommands {
             all.add(one.get());
         }
         return all;
+    }
+
+    private Message settingCommand() {
+        String key = "aitta.quota.user.u" + random.nextInt(2);
+        return random.nextBoolean()
+                ? SetSettingRequest.newBuilder()
+                        .setKey(key)
+                        .setValue("keys=" + (1 + random.nextInt(2)))
+                        .build()
+                : ResetSettingRequest.newBuilder().setKey(key).build();
     }
 }

@@ -77,7 +77,6 @@ class BindAddressValidatorTest {
         return new SecuritySettings(
                 insecure,
                 tokens ? TOKENS : Optional.empty(),
-                Optional.empty(),
                 tls ? TLS : Optional.empty(),
                 Optional.empty(),
                 nodeTls ? TLS : Optional.empty(),

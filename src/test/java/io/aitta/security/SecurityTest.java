@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests that a node reads tokens, quotas and certificates again when their files change, and rejects bad settings. */
+/** Tests that a node reads tokens and certificates again when their files change, and rejects bad settings. */
 @Timeout(60)
 class SecurityTest {
     @TempDir
@@ -28,17 +28,13 @@ class SecurityTest {
         String old = Tokens.create();
         String young = Tokens.create();
         var tokens = write("tokens", line(old));
-        var quotas = write("quotas", "other 1 -");
-        try (var security = Security.open(TestSettings.with(Map.of(
-                "aitta.security.token-file", tokens.toString(),
-                "aitta.security.quota-file", quotas.toString(),
-                "aitta.security.reload-interval", "100ms")))) {
+        try (var security = Security.open(TestSettings.with(
+                Map.of("aitta.security.token-file", tokens.toString(), "aitta.security.reload-interval", "100ms")))) {
             var access = security.protection().access();
             assertThat(access.caller("Bearer " + old).name()).isEqualTo("app");
 
             write("tokens", "app is no line of tokens");
-            write("quotas", "mine 1 -");
-            eventually(() -> rejects(security.protection().quotas(), "mine"));
+            eventually(() -> security.report().getUnusableFilesCount() == 1);
             assertThat(access.caller("Bearer " + old).name()).isEqualTo("app");
 
             write("tokens", line(young));
@@ -53,16 +49,11 @@ class SecurityTest {
         String young = Tokens.create();
         String right = line(young);
         var tokens = write("tokens", line(Tokens.create()));
-        var quotas = write("quotas", "other 1 -");
-        try (var security = Security.open(TestSettings.with(Map.of(
-                "aitta.security.token-file", tokens.toString(),
-                "aitta.security.quota-file", quotas.toString(),
-                "aitta.security.reload-interval", "100ms")))) {
+        try (var security = Security.open(TestSettings.with(
+                Map.of("aitta.security.token-file", tokens.toString(), "aitta.security.reload-interval", "100ms")))) {
             write("tokens", "x".repeat(right.length()));
             var time = Files.getLastModifiedTime(tokens);
-            write("quotas", "mine 1 -");
-            // Tokens are read before quotas.
-            eventually(() -> rejects(security.protection().quotas(), "mine"));
+            eventually(() -> security.report().getUnusableFilesCount() == 1);
             Files.write(tokens, List.of(right));
             Files.setLastModifiedTime(tokens, time);
             var access = security.protection().access();
@@ -103,10 +94,6 @@ class SecurityTest {
         assertThatThrownBy(() -> Security.open(TestSettings.with(Map.of("aitta.node.host", "192.0.2.1"))))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("--insecure");
-    }
-
-    private static boolean rejects(Quotas quotas, String table) {
-        return quotas.take(table, 10, 1) > 0;
     }
 
     private static String line(String token) {

@@ -4,6 +4,7 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.config.LiveSettings;
 import io.aitta.config.Settings;
 import io.aitta.history.Operation;
 import io.aitta.orchestrator.OrchestratorSettings;
@@ -128,7 +129,7 @@ final class ClusterSimulation {
         this.trace = null;
         this.maxSnapshotNanos = MAX_SNAPSHOT_NANOS;
         this.trimsLogs = false;
-        this.config = ReplicaSettings.read(defaults).replication();
+        this.config = ReplicaSettings.read(new LiveSettings(defaults)).replication();
         var orchestration = OrchestratorSettings.from(defaults.config());
         this.settings = orchestration.reconciler();
         this.measured = Optional.of(new SimControlPlane(this, orchestration));

@@ -103,7 +103,7 @@ final class SimHealth {
     }
 
     private HealthMonitor monitor(SimNode node) {
-        var disks = new HealthMonitor.Disks(Optional::empty, () -> 1, Duration.ofMillis(100));
+        var disks = new HealthMonitor.Disks(Optional::empty, () -> 1, () -> Duration.ofMillis(100));
         var monitor = new HealthMonitor(node.id, ++processes, disks, address -> {}, world::now);
         // The monitor catches what its listeners throw, so they only schedule the work.
         monitor.onNodeChanged(peer -> world.time.after(0, () -> {

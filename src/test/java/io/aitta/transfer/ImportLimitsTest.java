@@ -13,10 +13,10 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.AuditLog;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Quotas;
+import io.aitta.security.TestQuotas;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -65,7 +65,7 @@ class ImportLimitsTest {
 
     @Test
     void anImportIsSlowedByAQuota(@TempDir Path dir) throws IOException {
-        serve(Quotas.read(Files.writeString(dir.resolve("quotas"), "default 200 -\n")));
+        serve(TestQuotas.of(Map.of("table.default", "keys=200")));
         assertImported(1_500);
     }
 

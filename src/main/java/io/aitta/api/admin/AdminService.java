@@ -10,6 +10,7 @@ import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.AlterUserRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.ChangeSettingResponse;
 import io.aitta.proto.v1.ChangeUserResponse;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
@@ -47,6 +48,8 @@ import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
+import io.aitta.proto.v1.ListSettingsRequest;
+import io.aitta.proto.v1.ListSettingsResponse;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.ListUsersRequest;
@@ -62,11 +65,13 @@ import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
 import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.ResetSettingRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.SetPlacementRequest;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
@@ -92,6 +97,7 @@ record AdminService(
         TableService tables,
         NodeService nodes,
         UserService users,
+        SettingsService settings,
         ReplicaService replicas,
         TopologyService topology,
         TopologyWatch topologyWatch,
@@ -292,6 +298,21 @@ record AdminService(
     @Override
     public CompletionStage<ChangeUserResponse> revokeUser(RevokeUserRequest request) {
         return users.change(request, request.getName(), call);
+    }
+
+    @Override
+    public CompletionStage<ListSettingsResponse> listSettings(ListSettingsRequest request) {
+        return settings.listSettings(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeSettingResponse> setSetting(SetSettingRequest request) {
+        return settings.setSetting(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeSettingResponse> resetSetting(ResetSettingRequest request) {
+        return settings.resetSetting(request, call);
     }
 
     @Override

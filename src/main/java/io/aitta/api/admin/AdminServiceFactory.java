@@ -4,7 +4,9 @@ import com.google.protobuf.Message;
 import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.config.LimitSettings;
+import io.aitta.config.LiveSettings;
 import io.aitta.health.ClusterHealth;
+import io.aitta.metrics.MetricsSettings;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
@@ -21,7 +23,6 @@ import io.aitta.security.Authorizer;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.SplitPolicy;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -33,7 +34,6 @@ import java.util.function.Supplier;
  * Creates {@link AdminService} from the parts of a node.
  *
  * @param messages the topology of {@code view} in the form that clients get
- * @param slowThreshold requests that take at least this long count as slow
  * @param continuousBackup is called when a continuous backup reports its progress to this node
  */
 public record AdminServiceFactory(
@@ -42,7 +42,7 @@ public record AdminServiceFactory(
         ClusterHealth health,
         Authorizer access,
         NodeAgentClient agents,
-        Duration slowThreshold,
+        LiveSettings settings,
         PartitionAccess partitions,
         LimitSettings limits,
         SplitPolicy.Settings splits,
@@ -76,6 +76,8 @@ public record AdminServiceFactory(
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);
         var topologyWatch = new TopologyWatch(messages);
+        var config = new SettingsService(commands, view, live, settings, access);
+        var slowThreshold = settings.follow(now -> MetricsSettings.read(now).slowThreshold());
         var info = new InfoService(view, messages, live, slowThreshold);
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
@@ -84,6 +86,7 @@ public record AdminServiceFactory(
                 tables,
                 nodes,
                 users,
+                config,
                 replicas,
                 topology,
                 topologyWatch,
@@ -101,6 +104,7 @@ public record AdminServiceFactory(
                 view,
                 (command, deadlineNanos) -> orchestrator.thenCompose(there -> there.submit(command, deadlineNanos)));
         var live = new LiveStateCollector(agents, health);
-        return call -> new LoadService(commands, view, live, partitions, limits, call);
+        var pacer = new LoadPacer(settings);
+        return call -> new LoadService(commands, view, live, partitions, limits, pacer, call);
     }
 }

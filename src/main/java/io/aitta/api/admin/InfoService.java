@@ -34,13 +34,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * Reports load, latency and capacity, from the topology and from the reports of all nodes. Thread-safe.
  *
  * @param slowThreshold requests that take at least this long count as slow
  */
-record InfoService(TopologyView view, TopologySource messages, LiveStateCollector live, Duration slowThreshold) {
+record InfoService(
+        TopologyView view, TopologySource messages, LiveStateCollector live, Supplier<Duration> slowThreshold) {
     private static final int DEFAULT_SLOW_LIMIT = 100;
     private static final int DEFAULT_TOP_LIMIT = 10;
 
@@ -164,8 +166,8 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                 .setCrossPartition(CrossPartitionQuery.newBuilder().setTable(request.getTable()))
                 .build();
         return live.ofNodes(nodes, query, List.of(), call.deadlineNanos()).thenApply(reports -> {
-            var response =
-                    GetSlowLogResponse.newBuilder().setThresholdMillis(SlowRequest.millis(slowThreshold.toNanos()));
+            var response = GetSlowLogResponse.newBuilder()
+                    .setThresholdMillis(SlowRequest.millis(slowThreshold.get().toNanos()));
             reports.nodes().values().stream()
                     .flatMap(report -> report.getSlowRequestsList().stream())
                     .sorted(Comparator.comparingLong(slow -> -slow.getWallTimeMillis()))

@@ -9,6 +9,7 @@ import io.aitta.common.Exceptions;
 import io.aitta.common.NodeId;
 import io.aitta.common.NumberedDatabases;
 import io.aitta.config.LimitSettings;
+import io.aitta.kv.rows.RowRun;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.load.LoadFailure;
 import io.aitta.partition.load.TableLoads;
@@ -44,6 +45,7 @@ record LoadService(
         LiveStateCollector live,
         PartitionAccess partitions,
         LimitSettings limits,
+        LoadPacer pacer,
         Call call)
         implements Loads {
 
@@ -122,12 +124,19 @@ record LoadService(
 
     @Override
     public CompletionStage<LoadProgress> appendRun(AppendRunRequest request) {
-        return unlessDiskIsFull(request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos())));
+        // The run is compressed, and has about the target size before that, unless it is the last one.
+        int sentBytes = request.getRun().size();
+        int bytes = request.getIsLast() || sentBytes == 0 ? sentBytes : Math.max(sentBytes, RowRun.TARGET_BYTES);
+        return unlessDiskIsFull(request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos())))
+                .thenCompose(progress -> pacer.after(bytes, progress, call.deadlineNanos()));
     }
 
     @Override
     public CompletionStage<LoadProgress> copyRuns(LoadRequest request) {
-        return unlessDiskIsFull(request.getTable(), serve(loads -> loads.copy(request, call.deadlineNanos())));
+        var sizes = pacer.isLimited() ? new TableLoads.Sizes(RowRun.TARGET_BYTES, 1) : TableLoads.Sizes.DEFAULT;
+        return unlessDiskIsFull(request.getTable(), serve(sizes, loads -> loads.copy(request, call.deadlineNanos())))
+                .thenCompose(progress -> pacer.after(
+                        progress.getIsComplete() ? 0 : RowRun.TARGET_BYTES, progress, call.deadlineNanos()));
     }
 
     /** A replica whose disk has run out fails, and cannot say why. The caller must cancel the load instead of retrying. */
@@ -190,12 +199,16 @@ record LoadService(
     }
 
     private <R> CompletionStage<R> serve(Function<TableLoads, CompletionStage<R>> step) {
+        return serve(TableLoads.Sizes.DEFAULT, step);
+    }
+
+    private <R> CompletionStage<R> serve(TableLoads.Sizes sizes, Function<TableLoads, CompletionStage<R>> step) {
         var loads = new TableLoads(
                 partitions,
                 view::current,
                 (command, deadlineNanos) -> commands.send(command, call, deadlineNanos),
                 System::nanoTime,
-                TableLoads.Sizes.DEFAULT);
+                sizes);
         return completedFuture(loads).thenCompose(step).exceptionally(failure -> {
             throw failure.getCause() instanceof LoadFailure rejected
                     ? ApiException.of(rejected.reason(), Exceptions.messageOf(rejected))

@@ -6,7 +6,6 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.common.Exceptions;
 import io.aitta.proto.v1.ErrorReason;
@@ -71,23 +70,21 @@ final class GrpcAuthorizer {
     }
 
     /**
-     * Counts a request against the quota of its table.
+     * Counts a request against the quotas of its user and its table.
      *
      * @throws ApiException if the quota is exhausted
      */
-    void takeQuota(RpcPermission what, Message request) {
+    void takeQuota(String user, RpcPermission what, Message request) {
         String table = quotas.isEmpty() ? null : what.tableOfKeys(request);
         if (table == null) {
             return;
         }
-        long waitMillis = quotas.take(table, keys(request), request.getSerializedSize());
-        if (waitMillis > 0) {
+        quotas.take(user, table, keys(request), request.getSerializedSize()).ifPresent(exceeded -> {
             throw ApiException.of(
                             ErrorReason.QUOTA_EXCEEDED,
-                            "requests to the table '" + TextSanitizer.shortened(table)
-                                    + "' exceed its quota per second; try again later")
-                    .withRetryMillis(waitMillis);
-        }
+                            exceeded.subject() + " exceed its quota per second; try again later")
+                    .withRetryMillis(exceeded.waitMillis());
+        });
     }
 
     /** The number of keys, compares and operations in a request; 1 if it has none. */
@@ -155,7 +152,7 @@ final class GrpcAuthorizer {
         }
 
         /**
-         * Checks the permission for a request and the quota of its table.
+         * Checks the permission for a request and its quotas.
          *
          * @param needed the permission that the request's method needs; each call of a streaming session has its own
          * @throws ApiException if the caller lacks the permission, or the quota is exhausted
@@ -163,7 +160,7 @@ final class GrpcAuthorizer {
         void admit(RpcPermission needed, Message request) {
             if (access != Authorizer.OPEN || !quotas.isEmpty()) {
                 require(needed, request);
-                takeQuota(needed, request);
+                takeQuota(name(), needed, request);
             }
         }
 

@@ -41,6 +41,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.Done;
@@ -112,16 +113,18 @@ public final class GrpcServer {
     /**
      * Opens the port.
      *
+     * @param live the settings in effect, of which only the default deadline may change
      * @param admission counts the requests of all ports of the node
      * @return the open port, or a failure with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<GrpcServer> open(
             ActorSystem<?> system,
             String host,
-            GrpcSettings settings,
+            Supplier<GrpcSettings> live,
             AdmissionControl admission,
             PortSecurity protection,
             Services services) {
+        var settings = live.get();
         var authorizer = new GrpcAuthorizer(protection);
         var streams = KillSwitches.shared("grpc-streams");
         var recorder = new RequestRecorder(services.metrics());
@@ -136,11 +139,11 @@ public final class GrpcServer {
                 services.routing(),
                 admission.limits());
         var rpcs = bind(services, kv, recorder);
-        var pipelineCalls = new PipelineCalls(rpcs, settings, recorder);
+        var pipelineCalls = new PipelineCalls(rpcs, live, recorder);
         var served = rpcs.stream()
                 .filter(rpc -> SERVICES.contains(rpc.method.getService()))
                 .toList();
-        var router = new RpcRouter(served, pipelineCalls, streams, authorizer, admission, settings, recorder, system);
+        var router = new RpcRouter(served, pipelineCalls, streams, authorizer, admission, live, recorder, system);
         var reflection = new Reflection(system, SERVICES);
         Http2Listener.Handler handler = (request, stream) -> reflection.isForReflection(request)
                 ? router.authenticateAndHandle(request, stream, reflection::handle)
@@ -173,7 +176,7 @@ public final class GrpcServer {
     }
 
     /**
-     * Executes a request that came over another protocol, within the quota of its table. The caller has checked the
+     * Executes a request that came over another protocol, within the quotas of its user and table. The caller has checked the
      * permission. Never blocks.
      *
      * @param method a unary method
@@ -183,7 +186,7 @@ public final class GrpcServer {
     public CompletionStage<? extends Message> call(MethodDescriptor method, Message request, Call call) {
         Rpc rpc = requireNonNull(rpcs.get(method));
         Message typed = rpc.toGenerated(request);
-        authorizer.takeQuota(rpc.permission, typed);
+        authorizer.takeQuota(call.context().user(), rpc.permission, typed);
         if (!method.getFile().equals(KvProto.getDescriptor())) {
             return rpc.callUnary(typed, call);
         }

@@ -19,6 +19,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * Executes the calls of streaming sessions. Each goes to the same method as a unary gRPC call. Thread-safe.
@@ -35,15 +36,15 @@ final class PipelineCalls {
     private final Map<RequestCase, Method> methods = new EnumMap<>(RequestCase.class);
     private final RequestRecorder recorder;
     private final RequestMetrics.Operation unknown;
-    private final long defaultNanos;
+    private final Supplier<GrpcSettings> settings;
     private final long maxNanos;
 
     /** @param rpcs must include the methods of the Kv service */
-    PipelineCalls(List<Rpc> rpcs, GrpcSettings settings, RequestRecorder recorder) {
+    PipelineCalls(List<Rpc> rpcs, Supplier<GrpcSettings> settings, RequestRecorder recorder) {
         this.recorder = recorder;
         this.unknown = recorder.unknownOperation();
-        this.defaultNanos = settings.defaultDeadline().toNanos();
-        this.maxNanos = settings.maxDeadline().toNanos();
+        this.settings = settings;
+        this.maxNanos = settings.get().maxDeadline().toNanos();
         rpcs.forEach(rpc -> PipelineCall.getDescriptor().getFields().stream()
                 .filter(field -> field.getFile().equals(rpc.method.getFile())
                         && field.getJsonName().equalsIgnoreCase(rpc.method.getName()))
@@ -139,6 +140,6 @@ final class PipelineCalls {
 
     private long nanos(PipelineCall request) {
         long millis = Integer.toUnsignedLong(request.getTimeoutMillis());
-        return millis == 0 ? defaultNanos : Math.min(millis * 1_000_000, maxNanos);
+        return millis == 0 ? settings.get().defaultDeadline().toNanos() : Math.min(millis * 1_000_000, maxNanos);
     }
 }

@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.ClassicActorSystemProvider;
@@ -78,7 +79,7 @@ final class RpcRouter {
     private final RequestRecorder recorder;
     private final RequestMetrics.Operation unknownOperation;
     private final AdmissionControl admission;
-    private final GrpcSettings settings;
+    private final Supplier<GrpcSettings> settings;
     private final ClassicActorSystemProvider system;
     private final Materializer materializer;
     private final GrpcProtocol.GrpcProtocolWriter writer = GrpcWriters.uncompressed();
@@ -93,7 +94,7 @@ final class RpcRouter {
             SharedKillSwitch streams,
             GrpcAuthorizer authorizer,
             AdmissionControl admission,
-            GrpcSettings settings,
+            Supplier<GrpcSettings> settings,
             RequestRecorder recorder,
             ClassicActorSystemProvider system) {
         rpcs.forEach(rpc -> methods.put("/" + rpc.method.getService().getFullName() + "/" + rpc.method.getName(), rpc));
@@ -133,7 +134,7 @@ final class RpcRouter {
                 stream.account().authenticated();
             }
             rights.describeIn(context);
-            call = Call.of(request, settings, context).by(rights.name());
+            call = Call.of(request, settings.get(), context).by(rights.name());
             if (rpc.method.isClientStreaming()) {
                 return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));
             }
@@ -190,7 +191,7 @@ final class RpcRouter {
         Source<byte[], NotUsed> messages = request.entity()
                 .getDataBytes()
                 .via(new FrameSplitter(
-                        settings.maxMessageBytes(),
+                        settings.get().maxMessageBytes(),
                         DRAIN_TIME,
                         false,
                         stream.account().reserve(),
@@ -218,8 +219,9 @@ final class RpcRouter {
                     .takeWithin(Duration.ofNanos(call.remainingNanos()).plus(DRAIN_TIME))
                     .via(new FrameSplitter(
                             rpc.permission.isOpen()
-                                    ? Math.min(MAX_ANONYMOUS_BYTES, settings.maxMessageBytes())
-                                    : settings.maxMessageBytes(),
+                                    ? Math.min(
+                                            MAX_ANONYMOUS_BYTES, settings.get().maxMessageBytes())
+                                    : settings.get().maxMessageBytes(),
                             DRAIN_TIME,
                             true,
                             call.memory(),
@@ -242,7 +244,9 @@ final class RpcRouter {
         try {
             call.memory().admit(frame.size());
             Message message = rpc.decode(
-                    MessageFrame.checked(frame, settings.maxMessageBytes()), MessageFrame.HEADER_BYTES, call.memory());
+                    MessageFrame.checked(frame, settings.get().maxMessageBytes()),
+                    MessageFrame.HEADER_BYTES,
+                    call.memory());
             return dispatch(rpc, message, stream, rights, call)
                     .exceptionally(failure -> errorResponse(call.context(), failure));
         } catch (RuntimeException failure) {

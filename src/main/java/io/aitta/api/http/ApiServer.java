@@ -32,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -84,7 +85,7 @@ final class ApiServer {
 
     private final List<ApiRoute> routes;
     private final String openApi;
-    private final Duration defaultTimeout;
+    private final Supplier<Duration> defaultTimeout;
     private final RequestBodies bodies;
     private final AdmissionControl admission;
     private final RequestRecorder recorder;
@@ -344,7 +345,7 @@ final class ApiServer {
                 .map(Pair::second)
                 .toList();
         if (timeouts.isEmpty()) {
-            return defaultTimeout;
+            return defaultTimeout.get();
         }
         if (timeouts.size() > 1
                 || !timeouts.get(0).matches("[1-9][0-9]{0,4}")

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.model.HttpMethods;
@@ -73,7 +74,7 @@ public final class HttpServer {
             AdmissionControl admission,
             RequestRecorder recorder,
             List<ApiRoute> routes,
-            Duration defaultTimeout,
+            Supplier<Duration> defaultTimeout,
             List<Route> pages) {}
 
     /**

@@ -18,8 +18,7 @@ import io.aitta.proto.v1.SetLoggerRequest;
 import java.util.concurrent.CompletionStage;
 
 /** The service that only the HTTP port offers, for one call: the key browser, the settings and the log levels. */
-public record HttpService(KeyBrowser keyBrowser, SettingsReport settings, LogLevels logLevels, Call call)
-        implements Http {
+public record HttpService(KeyBrowser keyBrowser, SettingsReport settings, Call call) implements Http {
     @Override
     public CompletionStage<BrowseKeysResponse> browseKeys(BrowseKeysRequest request) {
         return keyBrowser.browseKeys(request, call);
@@ -37,16 +36,16 @@ public record HttpService(KeyBrowser keyBrowser, SettingsReport settings, LogLev
 
     @Override
     public CompletionStage<ListLoggersResponse> listLoggers(ListLoggersRequest request) {
-        return logLevels.listLoggers(request);
+        return LogLevels.listLoggers(request);
     }
 
     @Override
     public CompletionStage<LoggerLevel> getLogger(GetLoggerRequest request) {
-        return logLevels.getLogger(request);
+        return LogLevels.getLogger(request);
     }
 
     @Override
     public CompletionStage<LoggerLevel> setLogger(SetLoggerRequest request) {
-        return logLevels.setLogger(request);
+        return LogLevels.setLogger(request);
     }
 }

@@ -3,7 +3,11 @@ package io.aitta.api.http;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
+import com.google.common.collect.Sets;
 import io.aitta.api.ApiException;
+import io.aitta.common.Exceptions;
+import io.aitta.config.LiveSettings;
+import io.aitta.config.LogLevelSettings;
 import io.aitta.config.Logback;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetLoggerRequest;
@@ -12,33 +16,43 @@ import io.aitta.proto.v1.ListLoggersResponse;
 import io.aitta.proto.v1.LoggerLevel;
 import io.aitta.proto.v1.SetLoggerRequest;
 import java.util.Comparator;
-import java.util.List;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.regex.Pattern;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.LoggerFactory;
 
-/**
- * Shows the log levels of this node and changes them while it runs. A change lasts until the process exits. Its methods
- * implement the service {@code Http}. Thread-safe.
- */
+/** Applies {@link LogLevelSettings}, and shows the levels of this process for the service {@code Http}. Thread-safe. */
 public final class LogLevels {
-    private static final List<String> LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERROR", "OFF");
-    private static final Pattern NAME = Pattern.compile("[A-Za-z_$][A-Za-z0-9_$]*(\\.[A-Za-z0-9_$]+)*");
-    private static final int MAX_NAME = 200;
-    /** The maximum number of loggers. Requests can create loggers, and Logback never removes one. */
-    private static final int MAX_LOGGERS = 20_000;
+    private LogLevels() {}
 
-    public CompletionStage<ListLoggersResponse> listLoggers(ListLoggersRequest request) {
+    /** Keeps the levels of the loggers as the settings say. A logger whose setting is removed gets its former level. */
+    public static void follow(LiveSettings settings) {
+        var applied = new HashMap<String, String>();
+        settings.follow(LogLevelSettings::read, now -> {
+            if (Logback.isInUse()) {
+                new Loggers().set(applied, now.levels());
+            }
+            applied.clear();
+            applied.putAll(now.levels());
+        });
+    }
+
+    static CompletionStage<ListLoggersResponse> listLoggers(ListLoggersRequest request) {
         return CompletableFuture.completedFuture(loggers().list());
     }
 
-    public CompletionStage<LoggerLevel> getLogger(GetLoggerRequest request) {
+    static CompletionStage<LoggerLevel> getLogger(GetLoggerRequest request) {
         return CompletableFuture.completedFuture(loggers().get(checked(request.getName())));
     }
 
-    public CompletionStage<LoggerLevel> setLogger(SetLoggerRequest request) {
-        return CompletableFuture.completedFuture(loggers().set(checked(request.getName()), request.getLevel()));
+    static CompletionStage<LoggerLevel> setLogger(SetLoggerRequest request) {
+        throw ApiException.of(
+                ErrorReason.BAD_OPTION,
+                "log levels are settings now: run 'aitta config set log-level." + checked(request.getName())
+                        + " LEVEL' for all nodes, or set aitta.log-level in this node's file and send it SIGHUP");
     }
 
     private static Loggers loggers() {
@@ -51,17 +65,19 @@ public final class LogLevels {
     }
 
     private static String checked(String name) {
-        if (name.length() > MAX_NAME || !NAME.matcher(name).matches()) {
-            throw ApiException.inField(
-                    ErrorReason.BAD_LOGGER_NAME,
-                    "name",
-                    "a logger has the name of a class or package, such as io.aitta.storage.journal, or ROOT");
+        try {
+            LogLevelSettings.checkName(name);
+            return name;
+        } catch (IllegalArgumentException invalid) {
+            throw ApiException.inField(ErrorReason.BAD_LOGGER_NAME, "name", Exceptions.messageOf(invalid));
         }
-        return name;
     }
 
     /** Isolates all references to Logback classes, so that a node can run without Logback. */
     private static final class Loggers {
+        /** The levels that loggers had before a setting first changed them. All nodes of a process share its loggers. */
+        private static final Map<Logger, Optional<Level>> ORIGINAL = new ConcurrentHashMap<>();
+
         private final LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
 
         ListLoggersResponse list() {
@@ -84,22 +100,19 @@ public final class LogLevels {
             return shown(logger);
         }
 
-        LoggerLevel set(String name, String level) {
-            boolean isNew = context.exists(name) == null;
-            if (isNew && context.getLoggerList().size() >= MAX_LOGGERS) {
-                throw ApiException.of(ErrorReason.TOO_MANY_LOGGERS, "there are " + MAX_LOGGERS + " loggers already");
-            }
-            boolean isRoot = name.equalsIgnoreCase(org.slf4j.Logger.ROOT_LOGGER_NAME);
-            if (!LEVELS.contains(level) && (isRoot || !level.isEmpty())) {
-                throw ApiException.inField(
-                        ErrorReason.BAD_LEVEL,
-                        "level",
-                        "it must be one of " + String.join(", ", LEVELS)
-                                + (isRoot ? "" : ", or empty to use the level of the parent logger"));
-            }
-            Logger logger = context.getLogger(name);
-            logger.setLevel(level.isEmpty() ? null : Level.toLevel(level));
-            return shown(logger);
+        void set(Map<String, String> before, Map<String, String> now) {
+            Sets.difference(before.keySet(), now.keySet()).stream()
+                    .map(context::getLogger)
+                    .forEach(logger -> logger.setLevel(original(logger).orElse(null)));
+            now.forEach((name, level) -> {
+                Logger logger = context.getLogger(name);
+                original(logger);
+                logger.setLevel(Level.toLevel(level));
+            });
+        }
+
+        private static Optional<Level> original(Logger logger) {
+            return ORIGINAL.computeIfAbsent(logger, first -> Optional.ofNullable(logger.getLevel()));
         }
 
         private static LoggerLevel shown(Logger logger) {

@@ -13,6 +13,7 @@ import io.aitta.api.redis.resp.ReplyWriter;
 import io.aitta.api.redis.resp.RequestReader;
 import io.aitta.api.redis.socket.ClientSocket;
 import io.aitta.common.netty.RoundEventLoop;
+import io.aitta.security.Quotas;
 import io.netty.channel.Channel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -70,7 +71,7 @@ public final class Connection {
         THROTTLED,
         /** The next command waits until all earlier replies are written. */
         DRAINING,
-        /** The next command waits for its script to be resolved, or for admission. A callback or timer resumes it. */
+        /** The next command waits for its user's quota, its script, or admission. A callback or timer resumes it. */
         SUSPENDED
     }
 
@@ -107,6 +108,9 @@ public final class Connection {
 
     /** A command that was read but must wait; null if there is none. */
     private @Nullable Request next;
+
+    /** Whether {@link #next} waits for the quota of its user. */
+    private boolean awaitsQuota;
 
     private Connection(
             Channel channel,
@@ -390,7 +394,7 @@ public final class Connection {
                     return PauseReason.NEEDS_INPUT;
                 }
                 var request = requireNonNull(next);
-                if (request.isPreparing()) {
+                if (awaitsQuota || request.isPreparing()) {
                     return PauseReason.SUSPENDED;
                 }
                 if (pipeline.mustDrainBefore(request)) {
@@ -422,8 +426,35 @@ public final class Connection {
             return false;
         }
         next = request;
-        prepare(request);
+        prepareWithinQuota(request);
         return true;
+    }
+
+    /**
+     * A user's quota slows the connection down. An error would leave holes in a pipeline, and a flood of rejected commands
+     * would take as much CPU time from other clients as before.
+     */
+    private void prepareWithinQuota(Request request) {
+        long delayMillis = services.permissions().reserveUserQuota(request);
+        if (delayMillis == 0) {
+            prepare(request);
+        } else if (delayMillis == Quotas.NOT_RESERVED) {
+            awaitQuota(Quotas.MAX_DELAY_MILLIS, () -> prepareWithinQuota(request));
+        } else {
+            awaitQuota(delayMillis, () -> prepare(request));
+        }
+    }
+
+    private void awaitQuota(long millis, Runnable then) {
+        awaitsQuota = true;
+        services.fragments()
+                .tasks()
+                .after(
+                        Duration.ofMillis(millis),
+                        () -> later(() -> {
+                            awaitsQuota = false;
+                            then.run();
+                        }));
     }
 
     private void prepare(Request request) {

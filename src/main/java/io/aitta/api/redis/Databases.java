@@ -99,7 +99,7 @@ public final class Databases {
         };
         var subscription = services.node().topology().subscribe(topology -> check.run());
         check.run();
-        return known.completeOnTimeout(null, services.node().deadline().toMillis(), TimeUnit.MILLISECONDS)
+        return known.completeOnTimeout(null, services.node().deadline().get().toMillis(), TimeUnit.MILLISECONDS)
                 .thenRun(subscription::close);
     }
 

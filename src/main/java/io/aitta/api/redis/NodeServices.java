@@ -15,6 +15,7 @@ import io.aitta.proto.v1.Admin;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The parts of the node that the port needs, and its time limits.
@@ -37,7 +38,7 @@ public record NodeServices(
         AdmissionControl admission,
         Metrics metrics,
         BooleanSupplier isStarting,
-        Duration deadline,
+        Supplier<Duration> deadline,
         Duration authenticationTimeout) {
     public Broadcaster broadcaster() {
         return pubSub.broadcaster();

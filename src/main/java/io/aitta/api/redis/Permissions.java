@@ -4,11 +4,13 @@ import io.aitta.api.ApiException;
 import io.aitta.api.redis.Command.Permission;
 import io.aitta.api.redis.resp.Errors;
 import io.aitta.common.Exceptions;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.AccessDenied;
 import io.aitta.security.Authorizer;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Principal;
+import io.aitta.security.Quotas;
 import io.aitta.security.Role;
 import java.util.List;
 import java.util.function.Consumer;
@@ -148,9 +150,8 @@ public final class Permissions {
         int keys = 0;
         int bytes = 0;
         for (var request : requests) {
-            var right = request.command.right();
-            if ((right == Permission.READ || right == Permission.WRITE) && !table.equals(request.countedFor)) {
-                keys += Math.max(1, request.command.keysOf(request).size());
+            if (needsQuota(request) && !table.equals(request.countedFor)) {
+                keys += keyCount(request);
                 bytes += request.byteCount;
             }
         }
@@ -160,13 +161,37 @@ public final class Permissions {
 
     /** @throws RedisException if the table's quota is exhausted */
     public void takeQuota(String table, int keys, int bytes) {
-        long wait = keys == 0 || protection.quotas().isEmpty()
-                ? 0
-                : protection.quotas().take(table, keys, bytes);
-        if (wait > 0) {
-            throw Errors.of(ApiException.of(
-                    ErrorReason.QUOTA_EXCEEDED,
-                    "requests to the table '" + table + "' exceed its quota per second; try again in " + wait + " ms"));
+        if (keys > 0 && !protection.quotas().isEmpty()) {
+            protection.quotas().take("", table, keys, bytes).ifPresent(exceeded -> {
+                throw Errors.of(ApiException.of(
+                        ErrorReason.QUOTA_EXCEEDED,
+                        exceeded.subject() + " exceed its quota per second; try again in " + exceeded.waitMillis()
+                                + " ms"));
+            });
         }
+    }
+
+    /** Charges a request to the quota of its user: see {@link Quotas#reserveForUser}. The request may be invalid. */
+    long reserveUserQuota(Request request) {
+        var caller = request.client.caller;
+        if (caller == null || !protection.quotas().limitsUser(caller.name()) || !needsQuota(request)) {
+            return 0;
+        }
+        int keys;
+        try {
+            keys = request.command.takes(request.size()) ? keyCount(request) : 1;
+        } catch (RedisException malformed) {
+            // The client gets this error when the request is planned.
+            keys = 1;
+        }
+        return protection.quotas().reserveForUser(caller.name(), keys, request.byteCount);
+    }
+
+    private static boolean needsQuota(Request request) {
+        return request.command.right() == Permission.READ || request.command.right() == Permission.WRITE;
+    }
+
+    private static int keyCount(Request request) {
+        return Math.max(1, request.command.keysOf(request).size());
     }
 }

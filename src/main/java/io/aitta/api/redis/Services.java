@@ -67,7 +67,7 @@ public record Services(
 
     /** The deadline of a command that starts now, on the {@link System#nanoTime} clock. */
     public long deadline() {
-        return System.nanoTime() + node.deadline().toNanos();
+        return System.nanoTime() + node.deadline().get().toNanos();
     }
 
     /** The admin API for one call, whose deadline starts now. The caller must check the client's permissions. */

@@ -17,6 +17,7 @@ public final class ClusterCommands {
             TopologyCommands.TopologyCommand.class,
             TopologyCommands.QueryCommand.class,
             MetaCommand.class,
+            ConfigCommand.class,
             UpgradeCommand.class,
             UserCommand.class,
             TokenCommand.class);

@@ -57,7 +57,9 @@ final class SlowLogCommand extends AdminCliCommand {
                 .setNode(node == null ? "" : node)
                 .setLimit(limit);
         var slow = admin().getSlowLog(request.build());
-        String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
+        String none = slow.getThresholdMillis() < 0
+                ? "the slow log is off; 'aitta config set slow-log.threshold 100ms' turns it on\n"
+                : String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
         print(
                 slow,
                 unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()))

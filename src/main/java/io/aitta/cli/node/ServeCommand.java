@@ -25,7 +25,8 @@ import picocli.CommandLine.Option;
         description = {
             "Runs one node.",
             "SIGTERM or Ctrl-C stops the node. It first transfers its primaries to other nodes. The exit "
-                    + "status is then 0.",
+                    + "status is then 0. SIGHUP reloads its files; 'aitta config show' then lists the changes "
+                    + "that need a restart.",
             "Options override the configuration file, which overrides the defaults. reference.conf "
                     + "explains all settings. AITTA_JAVA_OPTS sets options for the Java VM, such as -Xmx2g.",
             "A new cluster bootstraps when all nodes in --seeds are running: give its first nodes the same "

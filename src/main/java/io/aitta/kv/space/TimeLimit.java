@@ -10,10 +10,11 @@ import java.util.function.LongSupplier;
  * libraries. BullMQ, for example, drains a whole queue in one. A script that loops without changing more rows earns nothing.
  * Earned time cannot be spent on waiting for a slow disk, because the partition would wait too.
  *
+ * @param setting the limit in nanoseconds. If it changes, the new limit also applies to the requests that are running
  * @param clock monotonic, in nanoseconds
  * @param watch notices a write that does not check this limit
  */
-public record TimeLimit(long nanos, LongSupplier clock, RequestWatch watch) {
+public record TimeLimit(LongSupplier setting, LongSupplier clock, RequestWatch watch) {
     /** The default of the setting, for stores outside of a node. */
     public static final long DEFAULT_NANOS = 5_000_000_000L;
 
@@ -27,12 +28,16 @@ public record TimeLimit(long nanos, LongSupplier clock, RequestWatch watch) {
     private static final int ROWS_PER_LIMIT = 5_000;
 
     public TimeLimit(long nanos, LongSupplier clock) {
-        this(nanos, clock, RequestWatch.NONE);
+        this(() -> nanos, clock, RequestWatch.NONE);
+    }
+
+    public long nanos() {
+        return setting.getAsLong();
     }
 
     /** The extra time of a script that has changed this many different rows, in nanoseconds. */
     public long earnedNanos(long rows) {
-        return nanos / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);
+        return nanos() / ROWS_PER_LIMIT * Math.min(rows, (MAX_SCRIPT_FACTOR - 1L) * ROWS_PER_LIMIT);
     }
 
     /**
@@ -40,6 +45,7 @@ public record TimeLimit(long nanos, LongSupplier clock, RequestWatch watch) {
      * earned, or which has waited for the disk for longer than this limit.
      */
     RuntimeException exceeded(long earnedNanos, long diskNanos) {
+        long nanos = nanos();
         long earnedMillis = earnedNanos / 1_000_000;
         String detail = "";
         if (diskNanos > nanos / 2 && (diskNanos > nanos || earnedMillis == 0)) {

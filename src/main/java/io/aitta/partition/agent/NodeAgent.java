@@ -8,6 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
 import io.aitta.common.round.RoundExecutor;
 import io.aitta.config.CborMessage;
+import io.aitta.config.SettingsReport;
 import io.aitta.kv.space.AffectedTurns;
 import io.aitta.metrics.LoadHistory;
 import io.aitta.metrics.Metrics;
@@ -149,7 +150,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Metrics metrics,
             Supplier<LoadReport> holdings,
             Supplier<List<CertificateExpiry>> certificates,
-            Supplier<NodeReport> conditions) {}
+            Supplier<NodeReport> conditions,
+            SettingsReport settings) {}
 
     /** In characters, so that a report fits into a message even if all of its replicas have broken an invariant. */
     private static final int MAX_INVARIANT_LENGTH = 300;
@@ -302,6 +304,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .putAllLockedMillis(largest(ReplicaGauges::lockedMillis));
         putIndexes(report);
         putReplicas(report, query);
+        if (query.getSettings()) {
+            report.putAllSettings(node.settings().values());
+        }
         if (query.getUsage()) {
             report.setUsage(usage.usage());
         }

@@ -68,7 +68,7 @@ public record LogWiring(ReplicaWiring node, PartitionAccess router, PublicationH
         var resources = node.resources();
         var limits = node.tuning().limits();
         var watch = resources.stalls().stuck().requestsOf(local.id());
-        var timeLimit = new TimeLimit(limits.executionTime().toNanos(), local::nowNanos, watch);
+        var timeLimit = new TimeLimit(limits.executionNanos(), local::nowNanos, watch);
         var coldWrites = new ColdWrites(local, resources.coldReads(), timeLimit);
         Function<Status, EvaluatorSettings> settings = status -> new EvaluatorSettings(
                 status.primary().orElseThrow().value(),

@@ -1,6 +1,6 @@
 package io.aitta.partition.replica;
 
-import java.time.Duration;
+import java.util.function.LongSupplier;
 
 /**
  * Per-replica limits.
@@ -9,7 +9,7 @@ import java.time.Duration;
  * @param queuedReads the maximum number of reads that wait for the lease or a primary
  * @param batchOperations the maximum number of operations in one log entry
  * @param batchBytes the maximum bytes of operations in one log entry; a larger operation gets its own entry
- * @param executionTime how long one command, transaction or script may run
+ * @param executionNanos how long one command, transaction or script may run now
  */
 public record ReplicaLimits(
-        int queuedWrites, int queuedReads, int batchOperations, int batchBytes, Duration executionTime) {}
+        int queuedWrites, int queuedReads, int batchOperations, int batchBytes, LongSupplier executionNanos) {}

@@ -130,6 +130,6 @@ public record ReplicaWiring(
     }
 
     private <T> Behavior<T> watched(PartitionId id, Behavior<T> actor) {
-        return WatchedActor.of(id, resources.stalls().stuck(), tuning.limits().executionTime(), actor);
+        return WatchedActor.of(id, resources.stalls().stuck(), tuning.limits().executionNanos(), actor);
     }
 }

@@ -164,7 +164,7 @@ final class TurnProposer implements Proposer {
 
     private void launch(Coordinator sender, WaitingAttempt attempt) {
         transport.threads().execute(() -> {
-            long nanos = stuck.watch(local.id(), context.limits.executionTime().toNanos(), () -> {
+            long nanos = stuck.watch(local.id(), context.limits.executionNanos(), () -> {
                 long beginNanos = System.nanoTime();
                 attempt.run(transport);
                 return System.nanoTime() - beginNanos;

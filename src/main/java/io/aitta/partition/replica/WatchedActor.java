@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.flow.StuckReplicas;
-import java.time.Duration;
+import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.BehaviorInterceptor;
 import org.apache.pekko.actor.typed.Signal;
@@ -16,18 +16,18 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 final class WatchedActor extends BehaviorInterceptor<Object, Object> {
     private final PartitionId id;
     private final StuckReplicas stuck;
-    private final long limitNanos;
+    private final LongSupplier limitNanos;
 
-    private WatchedActor(PartitionId id, StuckReplicas stuck, Duration limit) {
+    private WatchedActor(PartitionId id, StuckReplicas stuck, LongSupplier limitNanos) {
         super(Object.class);
         this.id = id;
         this.stuck = stuck;
-        this.limitNanos = limit.toNanos();
+        this.limitNanos = limitNanos;
     }
 
     @SuppressWarnings("unchecked") // The interceptor passes each message on unchanged.
-    static <T> Behavior<T> of(PartitionId id, StuckReplicas stuck, Duration limit, Behavior<T> behavior) {
-        return Behaviors.intercept(() -> new WatchedActor(id, stuck, limit), (Behavior<Object>) behavior)
+    static <T> Behavior<T> of(PartitionId id, StuckReplicas stuck, LongSupplier limitNanos, Behavior<T> behavior) {
+        return Behaviors.intercept(() -> new WatchedActor(id, stuck, limitNanos), (Behavior<Object>) behavior)
                 .narrow();
     }
 

@@ -5,12 +5,12 @@ import io.aitta.common.HeapShare;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.rows.SlotRanges;
+import io.aitta.kv.space.RequestWatch;
 import io.aitta.kv.space.TimeLimit;
 import io.aitta.kv.space.WorkMemory;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -59,10 +60,10 @@ public final class RocksStore implements Store {
 
     private volatile long extraReserveBytes;
 
-    private RocksStore(RowCache cache, Duration executionTime) {
+    private RocksStore(RowCache cache, LongSupplier executionNanos) {
         this.engine = cache.engine;
         this.cache = cache;
-        this.timeLimit = new TimeLimit(executionTime.toNanos(), System::nanoTime);
+        this.timeLimit = new TimeLimit(executionNanos, System::nanoTime, RequestWatch.NONE);
     }
 
     /** For tests that plant bugs. */
@@ -110,7 +111,7 @@ public final class RocksStore implements Store {
      * @param blockCacheBytes memory for blocks that were read, above 0
      * @param writeBufferBytes memory for writes that are not flushed yet, above 0
      * @param rowCacheBytes heap for rows that were read or written; 0 for none
-     * @param executionTime how long one read may take
+     * @param executionNanos how long one read may take
      * @param corruption notified if a later call detects corruption
      * @throws StoreException if the directory cannot be used, is in use, or holds a corrupt store
      */
@@ -119,10 +120,10 @@ public final class RocksStore implements Store {
             long blockCacheBytes,
             long writeBufferBytes,
             long rowCacheBytes,
-            Duration executionTime,
+            LongSupplier executionNanos,
             Corruption corruption) {
         var engine = Engine.open(directory, blockCacheBytes, writeBufferBytes, corruption);
-        return open(new RowCache(engine, rowCacheBytes, RowCache.ownThread()), executionTime);
+        return open(new RowCache(engine, rowCacheBytes, RowCache.ownThread()), executionNanos);
     }
 
     /**
@@ -131,16 +132,16 @@ public final class RocksStore implements Store {
      */
     public static RocksStore open(Path directory, long blockCacheBytes, long writeBufferBytes) {
         var engine = Engine.open(directory, blockCacheBytes, writeBufferBytes, new Corruption());
-        return open(new RowCache(engine, blockCacheBytes, Runnable::run), Duration.ofNanos(TimeLimit.DEFAULT_NANOS));
+        return open(new RowCache(engine, blockCacheBytes, Runnable::run), () -> TimeLimit.DEFAULT_NANOS);
     }
 
     /** Opens a store without a row cache. */
-    static RocksStore open(Engine engine, Duration executionTime) {
-        return open(new RowCache(engine, 0, Runnable::run), executionTime);
+    static RocksStore open(Engine engine, LongSupplier executionNanos) {
+        return open(new RowCache(engine, 0, Runnable::run), executionNanos);
     }
 
-    static RocksStore open(RowCache cache, Duration executionTime) {
-        var store = new RocksStore(cache, executionTime);
+    static RocksStore open(RowCache cache, LongSupplier executionNanos) {
+        var store = new RocksStore(cache, executionNanos);
         try {
             store.engine.guard().run("be opened", () -> store.load());
             return store;

@@ -39,6 +39,7 @@ public final class AdminRules {
         RegionRules.addTo(this);
         BackupRules.addTo(this);
         LoadRules.addTo(this);
+        SettingRules.addTo(this);
     }
 
     <R extends Message> void add(Class<R> type, Rule<R> rule) {

@@ -5,6 +5,8 @@ import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.config.LimitSettings;
+import io.aitta.config.LiveSettings;
+import io.aitta.config.TestSettings;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.FailoverAgent.Holdings;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
@@ -21,7 +23,6 @@ import io.aitta.topology.NodeInfo;
 import io.aitta.topology.Primary;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.SplitSettings;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,7 +50,7 @@ public final class FakeAdmin {
                         nodes,
                         Authorizer.OPEN,
                         nodes.agents,
-                        Duration.ofMillis(100),
+                        new LiveSettings(TestSettings.DEFAULTS.current()),
                         partitions,
                         limits,
                         SplitSettings.DEFAULT,

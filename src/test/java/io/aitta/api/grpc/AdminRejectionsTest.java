@@ -38,11 +38,13 @@ import io.aitta.proto.v1.RecordBackupRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.ResetSettingRequest;
 import io.aitta.proto.v1.RevokeUserRequest;
 import io.aitta.proto.v1.RotateTokenRequest;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.SetPlacementRequest;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.SplitTableRequest;
@@ -69,7 +71,7 @@ import org.junit.jupiter.api.Test;
 class AdminRejectionsTest {
     private static final int LAST = 255;
     /** Methods whose requests cannot be invalid, or that {@link AdminServiceTest} tests. */
-    private static final Set<String> ELSEWHERE = Set.of(
+    private static final Set<String> ELSEWHERE = Set.of("ListSettings", 
             "PauseBalancing",
             "CheckCluster",
             "ListNodes",
@@ -189,6 +191,8 @@ class AdminRejectionsTest {
                 no(RevokeUserRequest.newBuilder().setName(Tokens.create()), "BAD_USER", "name", "this is a token"),
                 no(RecordBackupRequest.newBuilder().setStartedMillis(1), "BAD_OPTION", "location", "1 to 1,024"),
                 no(RecordBackupRequest.newBuilder().setLocation("/b"), "BAD_OPTION", "started_millis", "after 1970"),
+                no(SetSettingRequest.newBuilder().setKey("a b"), "UPGRADE_NOT_FINALIZED", "config", "version 5"),
+                no(ResetSettingRequest.newBuilder().setKey("a b"), "UPGRADE_NOT_FINALIZED", "config", "version 5"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),

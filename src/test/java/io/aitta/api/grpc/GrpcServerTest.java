@@ -66,7 +66,12 @@ class GrpcServerTest {
                 () -> true,
                 TestCalls.METRICS);
         Throwable failure = catchThrowable(() -> GrpcServer.open(
-                        system, host, settings, new AdmissionControl(OpenServer.LIMITS), PortSecurity.NONE, services)
+                        system,
+                        host,
+                        () -> settings,
+                        new AdmissionControl(OpenServer.LIMITS),
+                        PortSecurity.NONE,
+                        services)
                 .toCompletableFuture()
                 .join());
         assertThat(failure).hasCauseInstanceOf(ConfigException.class);

@@ -17,16 +17,16 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.security.AuditLog;
 import io.aitta.security.Authorizer;
 import io.aitta.security.PortSecurity;
-import io.aitta.security.Quotas;
+import io.aitta.security.TestQuotas;
 import io.grpc.Status.Code;
 import io.grpc.stub.StreamObserver;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.Socket;
 import java.net.SocketException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -58,7 +58,7 @@ class ServerLimitsTest {
         hasty = new OpenServer(
                 new GrpcSettings(0, 4096, Duration.ofSeconds(5), Duration.ofSeconds(30), IDLE, 2 << 20),
                 OpenServer.LIMITS);
-        var quotas = Quotas.read(Files.writeString(dir.resolve("quotas"), "default 2 -\n"));
+        var quotas = TestQuotas.of(Map.of("table.default", "keys=2"));
         withQuotas = new OpenServer(
                 OpenServer.GRPC,
                 OpenServer.LIMITS,

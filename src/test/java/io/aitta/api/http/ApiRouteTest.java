@@ -2,11 +2,12 @@ package io.aitta.api.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.typesafe.config.ConfigFactory;
 import io.aitta.config.SettingsReport;
+import io.aitta.config.TestSettings;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.GetConfigRequest;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Tests the full set of a node's HTTP routes. */
@@ -53,14 +54,14 @@ class ApiRouteTest {
 
     @Test
     void settingsAreReturnedBySection() throws Exception {
-        var report = new SettingsReport(
-                ConfigFactory.parseString("aitta.limits { key-bytes = 7, value-bytes = 8 }, aitta.node.id = n1"));
-        var response = report.getConfig(
-                        GetConfigRequest.newBuilder().setPrefix("aitta.limits").build())
+        var report = new SettingsReport(TestSettings.live(Map.of("aitta.slow-log.entries", "7")));
+        var response = report.getConfig(GetConfigRequest.newBuilder()
+                        .setPrefix("aitta.slow-log")
+                        .build())
                 .toCompletableFuture()
                 .get();
         assertThat(response.getSettingsList())
                 .extracting(setting -> setting.getKey() + "=" + setting.getValue())
-                .containsExactly("aitta.limits.key-bytes=7", "aitta.limits.value-bytes=8");
+                .containsExactly("aitta.slow-log.entries=7", "aitta.slow-log.threshold=100 ms");
     }
 }

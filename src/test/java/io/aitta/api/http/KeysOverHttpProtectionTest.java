@@ -10,6 +10,7 @@ import io.aitta.Await;
 import io.aitta.api.Eventually;
 import io.aitta.api.redis.RespClient;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.security.AuditLog;
 import io.aitta.security.TokenFile;
 import io.aitta.security.Tokens;
@@ -176,7 +177,12 @@ class KeysOverHttpProtectionTest {
             redis.call("AUTH", "ops@split", ADMIN);
             assertThat(redis.call("MSET", "a", "2", "b", "2")).asString().contains("quota");
 
-            Files.write(QUOTAS, List.of("metered - 100"));
+            aitta.client()
+                    .admin()
+                    .setSetting(SetSettingRequest.newBuilder()
+                            .setKey("quota.table.split")
+                            .setValue("none")
+                            .build());
             Await.until("the quota is lifted", () -> redis.call("EXISTS", "a") instanceof Long);
             assertThat(redis.call("MGET", "a", "b")).isEqualTo(List.of(large, "first"));
         }

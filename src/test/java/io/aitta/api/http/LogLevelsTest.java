@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.Call;
+import io.aitta.config.TestSettings;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.ListLoggersRequest;
 import io.aitta.proto.v1.SetLoggerRequest;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -28,14 +30,13 @@ class LogLevelsTest {
     }
 
     private static CompletionStage<? extends Message> respond(MethodDescriptor method, Message request, Call call) {
-        var levels = new LogLevels();
         return switch (method.getName()) {
-            case "ListLoggers" -> levels.listLoggers(ListLoggersRequest.getDefaultInstance());
+            case "ListLoggers" -> LogLevels.listLoggers(ListLoggersRequest.getDefaultInstance());
             case "GetLogger" ->
-                levels.getLogger(
+                LogLevels.getLogger(
                         GetLoggerRequest.newBuilder().mergeFrom(request).build());
             default ->
-                levels.setLogger(
+                LogLevels.setLogger(
                         SetLoggerRequest.newBuilder().mergeFrom(request).build());
         };
     }
@@ -49,10 +50,13 @@ class LogLevelsTest {
     void aLevelAppliesUntilItIsReset() {
         var logger = LoggerFactory.getLogger(NAME);
         assertThat(logger.isTraceEnabled()).isFalse();
-        assertThat(put(NAME, "TRACE").body()).contains("\"level\":\"TRACE\",\"inherited\":false");
+        var settings = TestSettings.live(Map.of());
+        LogLevels.follow(settings);
+        settings.setClusterValues(Map.of("aitta.log-level." + NAME, "trace"));
         assertThat(logger.isTraceEnabled()).isTrue();
-        assertThat(server.get("/aitta/v1/loggers/" + NAME).body()).contains("\"level\":\"TRACE\"");
-        assertThat(put(NAME, "").body()).contains("\"inherited\":true");
+        assertThat(server.get("/aitta/v1/loggers/" + NAME).body()).contains("\"level\":\"TRACE\",\"inherited\":false");
+        settings.setClusterValues(Map.of());
+        assertThat(server.get("/aitta/v1/loggers/" + NAME).body()).contains("\"inherited\":true");
         assertThat(logger.isTraceEnabled()).isFalse();
     }
 
@@ -64,8 +68,7 @@ class LogLevelsTest {
 
     @Test
     void invalidInputIsRejectedWithTheValidValues() {
-        assertThat(put(NAME, "LOUD").body()).contains("BAD_LEVEL", "TRACE, DEBUG, INFO, WARN, ERROR, OFF, or empty");
-        assertThat(put("ROOT", "").body()).contains("BAD_LEVEL");
+        assertThat(put(NAME, "DEBUG").body()).contains("BAD_OPTION", "aitta config set log-level." + NAME);
         assertThat(put("../etc".replace("/", "%2F"), "INFO").body()).contains("BAD_LOGGER_NAME");
         assertThat(server.get("/aitta/v1/loggers/no.such.logger").statusCode()).isEqualTo(404);
     }

@@ -64,7 +64,7 @@ final class OpenHttpServer implements AutoCloseable {
                 new AdmissionControl(LIMITS),
                 new RequestRecorder(TestCalls.METRICS),
                 routes,
-                Duration.ofSeconds(5),
+                () -> Duration.ofSeconds(5),
                 List.of(pages));
     }
 

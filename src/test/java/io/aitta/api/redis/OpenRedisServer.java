@@ -101,7 +101,7 @@ public final class OpenRedisServer implements AutoCloseable {
                                 new AdmissionControl(LIMITS),
                                 metrics,
                                 () -> isStarting,
-                                Duration.ofSeconds(2),
+                                () -> Duration.ofSeconds(2),
                                 authenticationTimeout))
                 .toCompletableFuture()
                 .join();

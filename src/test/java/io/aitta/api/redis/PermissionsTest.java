@@ -12,7 +12,9 @@ import io.aitta.api.redis.cluster.ClusterView;
 import io.aitta.api.redis.commands.CommandTable;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.config.TestSettings;
 import io.aitta.kv.redis.scripts.Scripts;
+import io.aitta.metrics.MetricsSettings;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.User;
 import io.aitta.security.AuditLog;
@@ -20,6 +22,7 @@ import io.aitta.security.Grant;
 import io.aitta.security.PortSecurity;
 import io.aitta.security.Quotas;
 import io.aitta.security.Role;
+import io.aitta.security.TestQuotas;
 import io.aitta.security.TokenAuthorizer;
 import io.aitta.security.TokenFile;
 import io.aitta.security.Tokens;
@@ -28,6 +31,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -62,7 +66,7 @@ class PermissionsTest {
     @BeforeAll
     static void open() throws Exception {
         access = new TokenAuthorizer(tokens(LINES));
-        var quotas = Quotas.read(Files.writeString(dir.resolve("quotas"), "small 10 -\ntiny* - 10\n"));
+        var quotas = TestQuotas.of(Map.of("table.small", "keys=10", "table.tiny*", "bytes=10"));
         var tables = Topology.newBuilder();
         for (String table : List.of("default", "orders", "small", "tiny1")) {
             tables.mergeFrom(FakeTopology.of(1, table, 4));
@@ -481,7 +485,7 @@ class PermissionsTest {
     @Test
     void theSlowLogShowsCommandsOnlyToTheAdminsOfTheirTables() {
         client.call("AUTH", ADMIN);
-        client.call("CONFIG", "SET", "slowlog-log-slower-than", "0");
+        setSlowThreshold("0");
         try (var owner = open.client();
                 var reader = open.client()) {
             for (String command : List.of("GET shown", "MULTI", "SELECT orders", "GET queued", "EXEC", "GET hidden")) {
@@ -508,8 +512,14 @@ class PermissionsTest {
                     .asString()
                     .startsWith("-NOPERM ");
         } finally {
-            client.call("CONFIG", "SET", "slowlog-log-slower-than", "100000");
+            setSlowThreshold("100ms");
         }
+    }
+
+    private static void setSlowThreshold(String threshold) {
+        open.metrics
+                .slowLog()
+                .configure(MetricsSettings.read(TestSettings.with(Map.of("aitta.slow-log.threshold", threshold))));
     }
 
     @Test

@@ -118,7 +118,7 @@ class RedisWriteLimitsTest {
                                 new AdmissionControl(OpenRedisServer.LIMITS),
                                 open.metrics,
                                 () -> false,
-                                Duration.ofSeconds(5),
+                                () -> Duration.ofSeconds(5),
                                 Duration.ofMinutes(2)))
                 .toCompletableFuture()
                 .join();

@@ -38,7 +38,7 @@ final class SerialPartition implements AutoCloseable {
 
     SerialPartition(Path directory) {
         store = RocksStore.open(
-                directory, CACHE_BYTES, CACHE_BYTES, CACHE_BYTES, Duration.ofSeconds(5), new Corruption());
+                directory, CACHE_BYTES, CACHE_BYTES, CACHE_BYTES, Duration.ofSeconds(5)::toNanos, new Corruption());
         replica = store.replica(new PartitionId("t", 1, 0));
         evaluator = new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
     }

@@ -7,6 +7,8 @@ import io.aitta.common.HeapBudget;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.config.SettingsReport;
+import io.aitta.config.TestSettings;
 import io.aitta.health.HealthMonitor;
 import io.aitta.health.LiveHealth;
 import io.aitta.kv.Operations;
@@ -125,7 +127,7 @@ public final class LiveNode implements AutoCloseable {
         }
 
         default SnapshotSettings snapshots() {
-            return new SnapshotSettings(4, 0);
+            return new SnapshotSettings(4, () -> 0);
         }
 
         default boolean hasSpaceForSnapshot(long bytes) {
@@ -202,7 +204,8 @@ public final class LiveNode implements AutoCloseable {
                                 .setStatus(NodeStatus.newBuilder().setRequestsInFlight(5))
                                 .build(),
                         List::of,
-                        NodeReport::getDefaultInstance)),
+                        NodeReport::getDefaultInstance,
+                        new SettingsReport(TestSettings.DEFAULTS))),
                 NodeAgent.NAME,
                 Props.empty().withDispatcherFromConfig(Replica.DISPATCHER));
         agents = plane.agents();
@@ -215,7 +218,7 @@ public final class LiveNode implements AutoCloseable {
         var system = kit.system();
         var replicaThreads = system.dispatchers().lookup(DispatcherSelector.fromConfig(Replica.DISPATCHER));
         var retention = new BinlogRetention(
-                replicas, resources.clock(), () -> ClusterFacts.UNKNOWN, () -> UNLIMITED_BYTES, NEVER);
+                replicas, resources.clock(), () -> ClusterFacts.UNKNOWN, () -> UNLIMITED_BYTES, () -> NEVER);
         return new Environment(
                 system,
                 resources,
@@ -241,7 +244,7 @@ public final class LiveNode implements AutoCloseable {
                         SizeLimits.APPEND,
                         16,
                         256),
-                new ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()),
+                new ReplicaLimits(1_000, 1_000, 256, 512 << 10, sizes.executionTime()::toNanos),
                 snapshots,
                 new ScanSettings(Duration.ofSeconds(30), 8),
                 new SweeperSettings(NEVER, 1),

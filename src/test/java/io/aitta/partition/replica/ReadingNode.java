@@ -52,7 +52,7 @@ public final class ReadingNode {
         // A replica's actor asks the store only for its rows.
         var store = (Store) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {Store.class}, (proxy, method, arguments) -> rows);
-        var limits = new ReplicaLimits(1, 100, 1, 1, Duration.ofSeconds(5));
+        var limits = new ReplicaLimits(1, 100, 1, 1, Duration.ofSeconds(5)::toNanos);
         wiring = new ReplicaWiring(
                 id,
                 resources,

@@ -112,7 +112,7 @@ class ReplicaTest {
                 placements,
                 () -> ClusterFacts.UNKNOWN,
                 new ReplicaWiring.Tuning(
-                        null, bound -> 0, new ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)), null),
+                        null, bound -> 0, new ReplicaLimits(8, 2, 4, 500, Duration.ofSeconds(5)::toNanos), null),
                 new ReplicaWiring.Storage(new OneReplica(store), null, null),
                 new ReplicaWiring.Peers(
                         new FakeHealth() {

@@ -109,7 +109,7 @@ final class ShellProcess {
         retention = newRetention();
         store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
         Planted.ingestSooner(store, 2 * SNAPSHOT_CHUNK_BYTES, world.incomingFileBytes);
-        var disks = new HealthMonitor.Disks(resources.stalls()::fault, () -> 0, STALL);
+        var disks = new HealthMonitor.Disks(resources.stalls()::fault, () -> 0, () -> STALL);
         health = new HealthMonitor(id, number, disks, address -> {}, this::nanos);
         network = world.network.new Endpoint(health, virtual);
         var system = virtual.start(id + "-" + number, node.disk().config().withFallback(CONFIG));
@@ -159,12 +159,12 @@ final class ShellProcess {
 
     private DataPlaneOptions options() {
         var snapshots = world.binlogBytes > 0
-                ? new SnapshotSettings(2, ShellWorld.SNAPSHOT_BYTES_PER_SECOND)
-                : new SnapshotSettings(2, 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
+                ? new SnapshotSettings(2, () -> ShellWorld.SNAPSHOT_BYTES_PER_SECOND)
+                : new SnapshotSettings(2, () -> 0, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIMEOUT);
 
         return new DataPlaneOptions(
                 REPLICATION,
-                new ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)),
+                new ReplicaLimits(24, 12, 8, 512 << 10, Duration.ofSeconds(5)::toNanos),
                 snapshots,
                 new ScanSettings(Duration.ofSeconds(30), 2),
                 new SweeperSettings(Duration.ofMillis(300), 2),
@@ -209,7 +209,7 @@ final class ShellProcess {
                     resources.clock(),
                     () -> ClusterFacts.UNKNOWN,
                     () -> world.binlogBytes,
-                    Duration.ofDays(30));
+                    () -> Duration.ofDays(30));
         }
         boolean prefersLog = id.value().equals("n2")
                 && (world.planted == ShellBug.NONE || world.planted == ShellBug.GAP_AT_START_OF_HISTORY);
@@ -220,7 +220,7 @@ final class ShellProcess {
                 resources.clock(),
                 () -> ClusterFacts.UNKNOWN,
                 () -> prefersLog ? 64 << 20 : little,
-                Duration.ofDays(30)) {
+                () -> Duration.ofDays(30)) {
             @Override
             protected long snapshotTo(LocalReplica replica, long flushed) {
                 return prefersLog ? 0 : replica.history().indexBefore(flushed, 1 << 10);

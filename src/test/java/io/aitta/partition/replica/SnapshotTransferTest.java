@@ -54,7 +54,7 @@ class SnapshotTransferTest implements LiveNode.Setup {
     /**
      * One snapshot at a time, at 2 MiB per second. Each partition has 3 MiB, so its snapshot takes about 1.5 seconds.
      */
-    private final SnapshotSettings settings = new SnapshotSettings(1, 2 * MIB);
+    private final SnapshotSettings settings = new SnapshotSettings(1, () -> 2 * MIB);
 
     private LiveNode n1;
     private LiveNode n2;

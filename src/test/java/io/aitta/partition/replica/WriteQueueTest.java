@@ -108,7 +108,7 @@ class WriteQueueTest {
     }
 
     private static ReplicaLimits limits(int writes, int batchOperations, int batchBytes) {
-        return new ReplicaLimits(writes, 10, batchOperations, batchBytes, Duration.ofSeconds(5));
+        return new ReplicaLimits(writes, 10, batchOperations, batchBytes, Duration.ofSeconds(5)::toNanos);
     }
 
     private static Replica.Write write(long group, int operations, int size) {

@@ -55,7 +55,7 @@ class DataConnectionsTest {
 
         End(int number, Optional<NodeTls> tls) throws IOException {
             id = new NodeId("n" + number);
-            var disks = new HealthMonitor.Disks(Optional::empty, () -> 0, Duration.ofMillis(100));
+            var disks = new HealthMonitor.Disks(Optional::empty, () -> 0, () -> Duration.ofMillis(100));
             health = new HealthMonitor(id, number, disks, address -> {}, System::nanoTime);
             connections = new PeerConnections(HOST, 0, "", tls);
             ends.add(this);

@@ -426,7 +426,7 @@ class PeerConnectionsTest {
     }
 
     private End start(NodeId self, long process, PeerConnections connections) {
-        var disks = new HealthMonitor.Disks(Optional::empty, () -> 0, Duration.ofMillis(100));
+        var disks = new HealthMonitor.Disks(Optional::empty, () -> 0, () -> Duration.ofMillis(100));
         var health = new HealthMonitor(self, process, disks, address -> {}, System::nanoTime);
         opened.add(connections);
         connections.start(

@@ -166,7 +166,7 @@ final class CacheWorld implements AutoCloseable {
         // Caffeine chooses some of its victims at random, so a seed would not repeat. This world evicts by its seed
         // instead.
         cleanRows.policy().eviction().orElseThrow().setMaximum(Integer.MAX_VALUE);
-        store = RocksStore.open(cache, Duration.ofSeconds(5));
+        store = RocksStore.open(cache, Duration.ofSeconds(5)::toNanos);
         models.put(new PartitionId("t", 1, 0), new Model());
         models.put(new PartitionId("t", 1, 1), new Model());
     }

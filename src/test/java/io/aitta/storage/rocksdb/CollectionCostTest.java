@@ -43,7 +43,7 @@ class CollectionCostTest {
     @BeforeEach
     void open(@TempDir Path directory) throws RocksDBException {
         engine = Engine.open(directory, 32 << 20, 64 << 20, new Corruption());
-        replica = RocksStore.open(engine, Duration.ofSeconds(5)).replica(new PartitionId("t", 1, 0));
+        replica = RocksStore.open(engine, Duration.ofSeconds(5)::toNanos).replica(new PartitionId("t", 1, 0));
         evaluator = new EvaluatorBuilder(replica.rows(), replica.applyState()).build();
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
     }

@@ -34,7 +34,7 @@ class CorruptionTest {
     @BeforeEach
     void corruptAnOpenStore() throws IOException {
         corruption.whenFound(reported::complete);
-        store = RocksStore.open(directory, 8 << 20, 4 << 20, 0, Duration.ofSeconds(5), corruption);
+        store = RocksStore.open(directory, 8 << 20, 4 << 20, 0, Duration.ofSeconds(5)::toNanos, corruption);
         for (int i = 0; i < 100; i++) {
             Writes.apply(store.replica(PARTITION), Writes.set("key " + i, BitRot.value(i)));
         }

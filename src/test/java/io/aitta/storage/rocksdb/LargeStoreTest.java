@@ -41,7 +41,7 @@ class LargeStoreTest {
     @BeforeEach
     void open() {
         engine = Engine.open(directory, 8 * MIB, 16 * MIB, new Corruption());
-        store = RocksStore.open(engine, Duration.ofSeconds(5));
+        store = RocksStore.open(engine, Duration.ofSeconds(5)::toNanos);
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
     }
 

@@ -42,7 +42,7 @@ class OrderedIndexTest {
     @BeforeEach
     void fill() {
         engine = Engine.open(directory, 8 << 20, 4 << 20, new Corruption());
-        store = RocksStore.open(engine, Duration.ofSeconds(5));
+        store = RocksStore.open(engine, Duration.ofSeconds(5)::toNanos);
         indexed = store.replica(INDEXED);
         indexed.bootstrap(SlotRange.ALL, true);
         plain = store.replica(PLAIN);

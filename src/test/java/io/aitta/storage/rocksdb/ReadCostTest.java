@@ -42,7 +42,7 @@ class ReadCostTest {
     @BeforeEach
     void removeHashesBesideOne() throws RocksDBException {
         engine = Engine.open(directory, 8 << 20, 4 << 20, new Corruption());
-        replica = RocksStore.open(engine, Duration.ofSeconds(5)).replica(new PartitionId("t", 1, 0));
+        replica = RocksStore.open(engine, Duration.ofSeconds(5)::toNanos).replica(new PartitionId("t", 1, 0));
         Writes.apply(replica, hash("a", "old", 1));
         for (int i = 0; i < 20; i++) {
             Writes.apply(replica, hash("b" + i, "f", 50));

@@ -34,7 +34,7 @@ class RemovedUnderReadTest {
     /** The pieces of each document are in files of their own, and its header is in the memtable. */
     @BeforeEach
     void writeDocuments(@TempDir Path directory) throws RocksDBException {
-        store = RocksStore.open(directory, 8 << 20, 64 << 20, 0, Duration.ofMinutes(1), corruption);
+        store = RocksStore.open(directory, 8 << 20, 64 << 20, 0, Duration.ofMinutes(1)::toNanos, corruption);
         replica = store.replica(PARTITION);
         var random = new Random(1);
         for (int i = 0; i < 8; i++) {

@@ -70,7 +70,7 @@ class RocksStoreTest {
     void aReplicaCanBeCreatedWhileAnotherReplicaIsDropped() throws Exception {
         var engine = Engine.open(directory, 8 << 20, 4 << 20, new Corruption());
         var threads = Executors.newCachedThreadPool();
-        try (var store = RocksStore.open(engine, Duration.ofSeconds(5))) {
+        try (var store = RocksStore.open(engine, Duration.ofSeconds(5)::toNanos)) {
             var dropped = (RocksReplica) store.replica(P);
             // This stands for a slow flush.
             engine.db().pauseBackgroundWork();

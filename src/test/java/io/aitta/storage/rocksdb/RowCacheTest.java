@@ -90,7 +90,7 @@ class RowCacheTest {
                 };
             }
         };
-        store = RocksStore.open(cache, Duration.ofSeconds(5));
+        store = RocksStore.open(cache, Duration.ofSeconds(5)::toNanos);
         return store.replica(P);
     }
 
@@ -145,7 +145,7 @@ class RowCacheTest {
     @Test
     void aLightLoadLeavesFewDirtyRowsHoweverLargeTheCacheIs() {
         engine = Engine.open(directory, 1 << 20, 4 << 20, new Corruption());
-        store = RocksStore.open(new RowCache(engine, 1 << 30, Runnable::run), Duration.ofSeconds(5));
+        store = RocksStore.open(new RowCache(engine, 1 << 30, Runnable::run), Duration.ofSeconds(5)::toNanos);
         for (int i = 0; i < 4 * RowCache.ENTRIES_PER_WRITE_BACK; i++) {
             apply(store.replica(P.sibling(i % 4)), set("k" + i, new byte[100]));
             assertThat(statistics().dirtyBytes()).isLessThan(256 << 10);
@@ -155,7 +155,7 @@ class RowCacheTest {
     @Test
     void theBlockCacheDropsTheBlocksOfCompactedFiles() throws RocksDBException {
         engine = Engine.open(directory, 64 << 20, 4 << 20, new Corruption());
-        store = RocksStore.open(new RowCache(engine, 0, NEVER), Duration.ofSeconds(5));
+        store = RocksStore.open(new RowCache(engine, 0, NEVER), Duration.ofSeconds(5)::toNanos);
         var replica = store.replica(P);
         for (int round = 0; round < 10; round++) {
             IntStream.range(0, 100).forEach(i -> apply(replica, set("k" + i, new byte[10_000])));

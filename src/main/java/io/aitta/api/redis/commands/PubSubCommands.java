@@ -73,7 +73,7 @@ public final class PubSubCommands {
                 ready = ready.thenCompose(joined -> services.notifications().refresh());
             }
             // On a timeout, disconnect the client. The subscriptions already exist, so an error reply would mislead it.
-            return ready.orTimeout(services.node().deadline().toMillis(), TimeUnit.MILLISECONDS)
+            return ready.orTimeout(services.node().deadline().get().toMillis(), TimeUnit.MILLISECONDS)
                     .handle((done, timeout) -> {
                         if (timeout != null) {
                             request.client.outbox.disconnect();

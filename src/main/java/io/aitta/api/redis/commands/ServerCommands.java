@@ -13,8 +13,10 @@ import io.aitta.common.NumberedDatabases;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.metrics.MetricsSettings;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.SetSettingRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.security.AuditLog;
 import java.nio.charset.StandardCharsets;
@@ -22,8 +24,10 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** Commands about the server as a whole. */
@@ -160,20 +164,30 @@ public final class ServerCommands {
             throw request.wrongSubcommandArity();
         }
         var settings = settings(request);
-        Plan plan = Reply.OK;
-        var changes = new ArrayList<Runnable>();
+        var changes = new ArrayList<Supplier<CompletionStage<?>>>();
         for (int i = 2; i < request.size(); i += 2) {
             String name = Ascii.toLowerCase(request.text(i));
+            boolean isSame = request.text(i + 1).equals(settings.get(name));
             if (name.equals(KeyspaceEvents.SETTING)) {
-                plan = setKeyspaceEvents(request, request.text(i + 1));
+                changes.add(keyspaceEventsChange(request, request.text(i + 1)));
             } else if (name.equals(SLOW_THRESHOLD) || name.equals(SLOW_CAPACITY)) {
-                changes.add(slowLogChange(request, name, request.bytes(i + 1)));
-            } else if (!request.text(i + 1).equals(settings.get(name))) {
+                var change = slowLogChange(request, name, request.bytes(i + 1));
+                if (!isSame) {
+                    changes.add(change);
+                }
+            } else if (!isSame) {
                 throw setFailed(name, whyFixed(name, settings));
             }
         }
-        changes.forEach(Runnable::run);
-        return plan;
+        return changes.isEmpty()
+                ? Reply.OK
+                : new Plan.Async(() -> {
+                    CompletionStage<?> done = CompletableFuture.completedFuture(null);
+                    for (var change : changes) {
+                        done = done.thenCompose(previous -> change.get());
+                    }
+                    return done.thenApply(last -> Reply.OK);
+                });
     }
 
     private static String whyFixed(String name, Map<String, String> settings) {
@@ -199,26 +213,27 @@ public final class ServerCommands {
                 .require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
     }
 
-    /** Validates a new value of a slow log setting, and returns the action that applies it until the node stops. */
-    private static Runnable slowLogChange(Request request, String name, ByteString text) {
+    /** Validates a new value of a slow log setting, and returns the action that stores it as {@code aitta config set} does. */
+    private static Supplier<CompletionStage<?>> slowLogChange(Request request, String name, ByteString text) {
         requireNodeAdmin(request);
-        var log = request.services.node().metrics().slowLog();
         long value =
                 Numbers.read(text).orElseThrow(() -> setFailed(name, "argument couldn't be parsed into an integer"));
-        if (name.equals(SLOW_CAPACITY) && (value < 0 || value > log.maxCapacity())) {
-            throw setFailed(name, "argument must be between 0 and " + log.maxCapacity() + " (aitta.slow-log.entries)");
+        boolean isCapacity = name.equals(SLOW_CAPACITY);
+        long min = isCapacity ? 0 : -1;
+        long max = isCapacity ? MetricsSettings.MAX_SLOW_ENTRIES : MetricsSettings.MAX_THRESHOLD.toNanos() / 1000;
+        if (value < min || value > max) {
+            throw setFailed(name, "argument must be between " + min + " and " + max + " inclusive");
         }
-        return () -> {
-            if (name.equals(SLOW_CAPACITY)) {
-                log.setCapacity((int) value);
-            } else {
-                log.setThresholdNanos(TimeUnit.MICROSECONDS.toNanos(value));
-            }
-            request.services.permissions().auditChange(request, name + " " + value);
-        };
+        var set = SetSettingRequest.newBuilder()
+                .setKey(isCapacity ? "aitta.slow-log.entries" : "aitta.slow-log.threshold")
+                .setValue(isCapacity ? Long.toString(value) : value < 0 ? "off" : value + " us")
+                .build();
+        var services = request.services;
+        return () -> services.admin().setSetting(set).thenRun(() -> services.permissions()
+                .auditChange(request, AuditLog.text(set)));
     }
 
-    private static Plan setKeyspaceEvents(Request request, String flags) {
+    private static Supplier<CompletionStage<?>> keyspaceEventsChange(Request request, String flags) {
         var services = request.services;
         String table = NumberedDatabases.settingsTableOf(services.routing().now()::hasTable, request.client.table());
         services.permissions().requireAdmin(request, table);
@@ -230,10 +245,10 @@ public final class ServerCommands {
                 .setName(table)
                 .setOptions(TableOptions.newBuilder().setKeyspaceEvents(flags))
                 .build();
-        return new Plan.Async(() -> services.admin().alterTable(alter).thenCompose(altered -> {
+        return () -> services.admin().alterTable(alter).thenCompose(altered -> {
             services.permissions().auditChange(request, AuditLog.text(alter));
-            return NotificationsQuery.awaitAllNodes(request).thenApply(inEffect -> Reply.OK);
-        }));
+            return NotificationsQuery.awaitAllNodes(request);
+        });
     }
 
     // ---- INFO and others --------------------------------------------------------------------------------------------

@@ -80,7 +80,7 @@ public final class SizeCommand {
     }
 
     private CompletableFuture<Plan> planScan(Request request, Estimate total) {
-        if (isTooLargeToScan(total, request.services.node().deadline())) {
+        if (isTooLargeToScan(total, request.services.node().deadline().get())) {
             throw tooManyKeys(total);
         }
         var count = new Count(request.table().id(0), ScanCommands.needsOneState(request));

@@ -75,7 +75,7 @@ public final class WaitCommand {
     }
 
     private CompletableFuture<Long> start(long timeoutMillis) {
-        long deadlineMillis = request.services.node().deadline().toMillis();
+        long deadlineMillis = request.services.node().deadline().get().toMillis();
         boolean timesOutFirst = timeoutMillis > 0 && timeoutMillis <= deadlineMillis;
         poll(1);
         return finished.completeOnTimeout(null, timesOutFirst ? timeoutMillis : deadlineMillis, TimeUnit.MILLISECONDS)

@@ -31,7 +31,7 @@ public final class IsolationCheck implements Runnable {
     @Override
     public void run() {
         cutOffFor = services.routing().now().isCutOff() ? cutOffFor.plus(INTERVAL) : Duration.ZERO;
-        var deadline = services.node().deadline();
+        var deadline = services.node().deadline().get();
         if (cutOffFor.compareTo(deadline) <= 0) {
             return;
         }

@@ -106,7 +106,11 @@ public final class RedisServer {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
         var tasks = new Tasks(system);
         var subscriptions = new Subscriptions(node.pubSub().subscribers());
-        var feeds = new FeedAccess(node.routing(), node.partitions(), node.changes(), node.deadline());
+        var feeds = new FeedAccess(
+                node.routing(),
+                node.partitions(),
+                node.changes(),
+                node.deadline().get());
         var services = new Services(
                 node,
                 new Permissions(protection),

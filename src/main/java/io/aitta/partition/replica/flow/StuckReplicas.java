@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -48,7 +49,8 @@ public final class StuckReplicas {
     /** The work of a thread since it has begun a message, or last made {@linkplain #onProgress progress}. */
     private static final class Task {
         final PartitionId partition;
-        final long limitNanos;
+        final LongSupplier limitNanos;
+        final long firstLimitNanos;
         volatile long earnedNanos;
         volatile @Nullable MessageLite request;
         volatile boolean hasEnded;
@@ -57,13 +59,15 @@ public final class StuckReplicas {
         @Nullable
         TaskTime time;
 
-        Task(PartitionId partition, long limitNanos) {
+        Task(PartitionId partition, LongSupplier limitNanos) {
             this.partition = partition;
             this.limitNanos = limitNanos;
+            this.firstLimitNanos = limitNanos.getAsLong();
         }
 
         long allowedNanos() {
-            return LIMITS_PER_TASK * (limitNanos + earnedNanos) + MARGIN_NANOS;
+            // An operator may have raised or lowered the limit while the task has run.
+            return LIMITS_PER_TASK * (Math.max(firstLimitNanos, limitNanos.getAsLong()) + earnedNanos) + MARGIN_NANOS;
         }
     }
 
@@ -93,7 +97,7 @@ public final class StuckReplicas {
      *
      * @param limitNanos the execution time limit
      */
-    public <T> T watch(PartitionId partition, long limitNanos, Supplier<T> handler) {
+    public <T> T watch(PartitionId partition, LongSupplier limitNanos, Supplier<T> handler) {
         tasks.put(Thread.currentThread(), new Task(partition, limitNanos));
         try {
             return handler.get();

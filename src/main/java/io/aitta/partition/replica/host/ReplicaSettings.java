@@ -3,18 +3,19 @@ package io.aitta.partition.replica.host;
 import io.aitta.common.Pipelining;
 import io.aitta.common.SizeLimits;
 import io.aitta.config.ConfigSection;
-import io.aitta.config.Settings;
+import io.aitta.config.LiveSettings;
 import io.aitta.partition.replica.ReplicaLimits;
 import io.aitta.partition.replica.retention.RetentionSettings;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;
+import java.util.function.Supplier;
 
 /** The settings in {@code aitta.replication} and {@code aitta.store}. */
 public record ReplicaSettings(
         RaftConfig replication,
         ReplicaLimits limits,
-        RetentionSettings retention,
+        Supplier<RetentionSettings> retention,
         long blockCacheBytes,
         long writeBufferBytes,
         long rowCacheBytes,
@@ -34,7 +35,8 @@ public record ReplicaSettings(
      * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
-    public static ReplicaSettings read(Settings settings) {
+    public static ReplicaSettings read(LiveSettings live) {
+        var settings = live.current();
         var replication = settings.section("aitta.replication");
         var store = settings.section("aitta.store");
         var machine = StoreSizing.ofThisMachine();
@@ -55,8 +57,8 @@ public record ReplicaSettings(
                         replication.integer("queued-reads", 1, 1_000_000),
                         replication.integer("batch-operations", 1, 100_000),
                         replication.bytes("batch-bytes", 1, SizeLimits.BATCH),
-                        settings.executionTime()),
-                RetentionSettings.read(replication),
+                        live.executionNanos()),
+                live.follow(now -> RetentionSettings.read(now.section("aitta.replication"))),
                 memory(store, "block-cache", machine.blockCacheBytes()),
                 memory(store, "write-buffer", machine.writeBufferBytes()),
                 store.string("row-cache").equals("auto")

@@ -53,7 +53,7 @@ public class BinlogRetention {
     private final NodeClock clock;
     private final Supplier<ClusterFacts> cluster;
     private final LongSupplier budgetBytes;
-    private final Duration keepAge;
+    private final Supplier<Duration> keepAge;
     private final CatchUps catchUps;
 
     private volatile RetentionReport lastReport = RetentionReport.getDefaultInstance();
@@ -64,7 +64,7 @@ public class BinlogRetention {
             NodeClock clock,
             Supplier<ClusterFacts> cluster,
             LongSupplier budgetBytes,
-            Duration keepAge) {
+            Supplier<Duration> keepAge) {
         this.clock = clock;
         this.cluster = cluster;
         this.budgetBytes = budgetBytes;
@@ -107,13 +107,13 @@ public class BinlogRetention {
         flushed.forEach((replica, input) -> {
             var binlog = binlogOf(replica, input);
             if (replica.id().equals(PartitionId.META)) {
-                RetentionPlan.trim(List.of(binlog.log()), META_BYTES, keepAge, now);
+                RetentionPlan.trim(List.of(binlog.log()), META_BYTES, keepAge.get(), now);
                 inputs.put(replica, inputOf(binlog));
             } else {
                 tables.add(binlog);
             }
         });
-        RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge, now);
+        RetentionPlan.trim(tables.stream().map(Binlog::log).toList(), budget, keepAge.get(), now);
         tables.forEach(binlog -> inputs.put(binlog.replica(), inputOf(binlog)));
         lastReport = report(tables, budget);
         return inputs;

@@ -6,6 +6,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +33,7 @@ public final class SnapshotLimits {
     private static final Duration MAX_RESUME_TIMEOUT = Duration.ofMinutes(10);
 
     private final int maxSnapshots;
-    private final long bytesPerSecond;
+    private final LongSupplier bytesPerSecond;
     private final int chunkBytes;
     private final Duration timeout;
     private final LongPredicate space;
@@ -63,7 +64,8 @@ public final class SnapshotLimits {
 
     /** The current bandwidth limit; 0 if there is no limit. */
     private long bytesPerSecond(long nowNanos) {
-        return bytesPerSecond == SnapshotSettings.AUTO ? spare.bytesPerSecond(nowNanos) : bytesPerSecond;
+        long configured = bytesPerSecond.getAsLong();
+        return configured == SnapshotSettings.AUTO ? spare.bytesPerSecond(nowNanos) : configured;
     }
 
     /** The approximate size of the rows in one message. A larger row is sent alone. */

@@ -84,7 +84,7 @@ class StuckReplicasTest {
     }
 
     private void inMessage(Runnable handler) {
-        stuck.watch(P, TimeLimit.DEFAULT_NANOS, () -> {
+        stuck.watch(P, () -> TimeLimit.DEFAULT_NANOS, () -> {
             handler.run();
             return null;
         });

@@ -47,7 +47,7 @@ class HistoryLimitsTest extends LiveGroup {
         start(N1);
         n1 = nodes.get(0);
         retention = new BinlogRetention(
-                n1.replicas, n1.resources.clock(), () -> cluster, () -> budgetBytes, Duration.ofDays(30));
+                n1.replicas, n1.resources.clock(), () -> cluster, () -> budgetBytes, () -> Duration.ofDays(30));
         for (int i = 0; i < 48; i++) {
             n1.write(P, "k", new byte[VALUE_BYTES]);
         }

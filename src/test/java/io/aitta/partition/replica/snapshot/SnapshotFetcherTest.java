@@ -58,7 +58,7 @@ class SnapshotFetcherTest {
     private final List<SnapshotRequest> requests = new CopyOnWriteArrayList<>();
     private RocksStore from;
     private RocksStore to;
-    private SnapshotLimits limits = new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null);
+    private SnapshotLimits limits = new SnapshotLimits(new SnapshotSettings(1, () -> 0), bytes -> true, null);
     private BooleanSupplier isReachable = () -> true;
 
     /** Gets each response with its number, from 1 on. It may change the response, and returns whether to deliver it. */
@@ -125,7 +125,8 @@ class SnapshotFetcherTest {
 
     @Test
     void aFetchResumesAfterAResponseWasLostSilently() {
-        limits = new SnapshotLimits(new SnapshotSettings(1, 0, 256 << 10, Duration.ofSeconds(2)), bytes -> true, null);
+        limits = new SnapshotLimits(
+                new SnapshotSettings(1, () -> 0, 256 << 10, Duration.ofSeconds(2)), bytes -> true, null);
         network = (number, response) -> number != 20;
         assertThat(digestOfInstalled(fetch(to))).isEqualTo(ShellSnapshots.digestOf(from.replica(P)));
         assertThatItHasResumed();
@@ -186,7 +187,7 @@ class SnapshotFetcherTest {
                 var small = RocksStore.open(disk.path().resolve("store"), 8 << 20, 4 << 20);
                 var watch = new DiskMonitor(small, List.of(disk.path()), 1 << 20, 80 << 20, capacity -> {})) {
             write(1400, 1);
-            limits = new SnapshotLimits(new SnapshotSettings(1, 0), watch::hasSpaceForSnapshot, null);
+            limits = new SnapshotLimits(new SnapshotSettings(1, () -> 0), watch::hasSpaceForSnapshot, null);
             assertThat(fetch(small).snapshot()).isEmpty();
             small.flush();
             assertThat(watch.trouble()).isEmpty();
@@ -223,7 +224,7 @@ class SnapshotFetcherTest {
                 sendingNode.replicas()::get,
                 sendingNode.clock(),
                 HeapShare.SNAPSHOTS.bytes(),
-                new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null)));
+                new SnapshotLimits(new SnapshotSettings(1, () -> 0), bytes -> true, null)));
         connect();
         SnapshotTransport.start(sender, new FakeHealth(), server::tell);
         var health = FakeHealth.where(node -> isReachable.getAsBoolean());

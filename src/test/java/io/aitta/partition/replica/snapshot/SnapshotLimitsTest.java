@@ -17,7 +17,7 @@ class SnapshotLimitsTest {
 
     @Test
     void aTransferWaitsForEarlierChunksExceptForAShortBurst() {
-        var limits = new SnapshotLimits(new SnapshotSettings(4, 2 * MIB), bytes -> true, null);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, () -> 2 * MIB), bytes -> true, null);
         assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND / 2 - BURST_NANOS);
         assertThat(limits.sending.nanosAfter(MIB, -SECOND)).isEqualTo(SECOND - BURST_NANOS);
         assertThat(limits.sending.nanosAfter(-MIB, -SECOND)).as("a refund").isEqualTo(SECOND / 2 - BURST_NANOS);
@@ -28,7 +28,7 @@ class SnapshotLimitsTest {
 
     @Test
     void theTransfersOfANodeShareItsHeap() {
-        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, () -> 0), bytes -> true, null);
         limits.beginFetch();
         assertThat(limits.maxWindow(16 * MIB)).isEqualTo(64);
         limits.outgoing.addAndGet(3);
@@ -38,7 +38,7 @@ class SnapshotLimitsTest {
 
     @Test
     void aLargeTransferMayBeInterruptedForLonger() {
-        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, () -> 0), bytes -> true, null);
         assertThat(limits.resumeTimeout(MIB)).hasSeconds(30);
         assertThat(limits.resumeTimeout(1000 * MIB)).hasSeconds(130);
         assertThat(limits.resumeTimeout(1L << 40)).hasMinutes(10);
@@ -46,7 +46,7 @@ class SnapshotLimitsTest {
 
     @Test
     void theDefaultBandwidthIsTheShareThatClientsLeaveUnused() {
-        var settings = SnapshotSettings.read(TestSettings.with(Map.of()));
+        var settings = SnapshotSettings.read(TestSettings.live(Map.of()));
         var counters = new ReplicaCounters();
         var limits = new SnapshotLimits(
                 settings, bytes -> true, new ClientDelays(new NodeClock(), counters, () -> SECOND, Runnable::run));
@@ -57,7 +57,7 @@ class SnapshotLimitsTest {
 
     @Test
     void onAFullDiskOnlySmallAndNearlyCompleteFetchesContinue() {
-        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> bytes <= 100 * MIB, null);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, () -> 0), bytes -> bytes <= 100 * MIB, null);
         limits.beginFetch();
         assertThat(limits.mayContinue(60 * MIB, 1000 * MIB, 0))
                 .as("small so far")
@@ -80,7 +80,7 @@ class SnapshotLimitsTest {
 
     @Test
     void noTransferWaitsWithoutALimit() {
-        var limits = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
+        var limits = new SnapshotLimits(new SnapshotSettings(4, () -> 0), bytes -> true, null);
         assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
         assertThat(limits.sending.nanosAfter(MIB, 0)).isZero();
         assertThat(limits.fetching.nanosAfter(MIB, 0)).isZero();
@@ -88,7 +88,7 @@ class SnapshotLimitsTest {
 
     @Test
     void concurrentFetchesAreLimited() {
-        var limits = new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null);
+        var limits = new SnapshotLimits(new SnapshotSettings(1, () -> 0), bytes -> true, null);
         assertThat(limits.beginFetch()).isTrue();
         assertThat(limits.beginFetch()).isFalse();
         limits.endFetch();
@@ -97,13 +97,13 @@ class SnapshotLimitsTest {
 
     @Test
     void aBandwidthTooSmallToBeOfUseIsRejected() {
-        assertThat(SnapshotSettings.read(TestSettings.with(Map.of())).maxSnapshots())
+        assertThat(SnapshotSettings.read(TestSettings.live(Map.of())).maxSnapshots())
                 .isEqualTo(4);
         assertThatThrownBy(() ->
-                        SnapshotSettings.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
+                        SnapshotSettings.read(TestSettings.live(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("snapshot-bandwidth")
                 .hasMessageContaining("at least 1 MiB");
-        SnapshotSettings.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "0")));
+        SnapshotSettings.read(TestSettings.live(Map.of("aitta.replica.snapshot-bandwidth", "0")));
     }
 }

@@ -84,7 +84,7 @@ class SnapshotServerTest {
                 replicas::get,
                 resources.clock(),
                 HeapShare.SNAPSHOTS.bytes(),
-                new SnapshotLimits(new SnapshotSettings(1, 0), bytes -> true, null)));
+                new SnapshotLimits(new SnapshotSettings(1, () -> 0), bytes -> true, null)));
     }
 
     @AfterEach
@@ -198,7 +198,8 @@ class SnapshotServerTest {
                 replicas::get,
                 resources.clock(),
                 HeapShare.SNAPSHOTS.bytes(),
-                new SnapshotLimits(new SnapshotSettings(1, 0, 1_000, Duration.ofSeconds(5)), bytes -> true, null)));
+                new SnapshotLimits(
+                        new SnapshotSettings(1, () -> 0, 1_000, Duration.ofSeconds(5)), bytes -> true, null)));
         int bytes = ((Chunk) ask(1, null)).rows().rows().length;
         assertThat(bytes).isGreaterThan(3_000);
         for (int i = 1; i < bytes / 1_000; i++) {

@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Test;
 
 class SnapshotWindowTest {
     private static final long MILLI = 1_000_000;
-    private static final SnapshotLimits LIMITS = new SnapshotLimits(new SnapshotSettings(4, 0), bytes -> true, null);
+    private static final SnapshotLimits LIMITS =
+            new SnapshotLimits(new SnapshotSettings(4, () -> 0), bytes -> true, null);
     private static final int MAX_WINDOW = LIMITS.maxWindow(HeapShare.SNAPSHOTS.bytesOf(1 << 30));
     private static final long GIGABIT = 125_000_000;
 

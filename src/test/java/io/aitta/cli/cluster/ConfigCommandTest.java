@@ -1,0 +1,124 @@
+package io.aitta.cli.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.api.Eventually;
+import io.aitta.api.redis.RespClient;
+import io.aitta.cli.Shell;
+import io.aitta.testkit.AittaExtension;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Each change is sent to the first node, and observed on another. */
+@Tag("slow")
+@Timeout(180)
+class ConfigCommandTest {
+    @RegisterExtension
+    static final AittaExtension aitta = AittaExtension.inProcessCluster(3);
+
+    private final Shell shell = new Shell(aitta.nodes().get(0).endpoint().toString());
+
+    private String ok(String line) {
+        var result = shell.runLine(line);
+        assertThat(result.status()).as(result.err()).isZero();
+        return result.out();
+    }
+
+    private static RespClient lastNode() {
+        return new RespClient(aitta.nodes().get(2).redisAddress());
+    }
+
+    @Test
+    void theExecutionTimeLimitChangesWithoutARestart() {
+        ok("config set limits.execution-time 200ms");
+        try (var redis = lastNode()) {
+            for (String script : List.of("while true do end", "redis.call('SET', 'k', 1) while true do end")) {
+                Eventually.holds(() ->
+                        assertThat(redis.call("EVAL", script, "0")).asString().contains("time limit of 200 ms"));
+            }
+        } finally {
+            ok("config reset limits.execution-time");
+        }
+        assertThat(ok("config show limits.execution-time")).containsPattern("5 s +all +default");
+    }
+
+    @Test
+    void aNodeThatWasDownIsNamedAndGetsTheChangeLater() {
+        var node = aitta.nodes().get(2);
+        node.stop();
+        var set = shell.runLine("config set slow-log.entries 77");
+        assertThat(set.err()).contains("have not confirmed the change", node.id());
+        assertThat(shell.runLine("config show").err()).contains("the settings of " + node.id() + " are missing");
+
+        node.start();
+        node.awaitReady();
+        try (var redis = lastNode()) {
+            Eventually.holds(() -> assertThat(redis.call("CONFIG", "GET", "slowlog-max-len"))
+                    .asString()
+                    .contains("77"));
+            assertThat(redis.call("CONFIG", "SET", "slowlog-max-len", "78")).isEqualTo("OK");
+        }
+        Eventually.holds(
+                () -> assertThat(ok("config show")).containsPattern("aitta.slow-log.entries +78 +all +cluster"));
+        assertThat(ok("query --diff 1")).contains("aitta.slow-log.entries was set to 78 instead of 77");
+    }
+
+    @Test
+    void nodesDifferInTheirIdsButThatIsShownOnlyOnRequest() {
+        assertThat(ok("config show")).doesNotContain("nodes differ");
+        assertThat(ok("config show node.id").lines().skip(1))
+                .hasSize(3)
+                .allMatch(line -> line.contains("nodes differ"));
+    }
+
+    @Test
+    void aUsersQuotaSlowsARedisPipelineDownWithoutErrors() {
+        Eventually.holds(() -> assertThat(
+                        shell.runLine("config set quota.user.anyone keys=20").err())
+                .isEmpty());
+        try (var redis = lastNode()) {
+            long begun = System.nanoTime();
+            for (int i = 0; i < 50; i++) {
+                redis.send("INCR", "slowed");
+            }
+            for (long i = 1; i <= 50; i++) {
+                assertThat(redis.reply()).isEqualTo(i);
+            }
+            assertThat(System.nanoTime() - begun).as("30 beyond the burst").isGreaterThan(1_300_000_000L);
+        } finally {
+            ok("config reset quota.user.anyone");
+        }
+    }
+
+    @Test
+    void aMergeKeepsToTheBandwidthOfLoads() {
+        var table = aitta.createTable(2);
+        for (int i = 0; i < 10; i++) {
+            table.set("k" + i, "x".repeat(1 << 20)).await();
+        }
+        ok("config set replica.load-bandwidth 2MiB");
+        long begun = System.nanoTime();
+        ok("table merge " + table.name() + " --yes");
+        assertThat(System.nanoTime() - begun)
+                .as("at least three runs beyond the burst")
+                .isGreaterThan(3_000_000_000L);
+        ok("config reset replica.load-bandwidth");
+    }
+
+    @Test
+    void mistakesAreExplained() {
+        assertThat(shell.runLine("config set store.block-cache 1GiB").err()).contains("needs a restart");
+        assertThat(shell.runLine("config set replication.retention-size 90%").err())
+                .contains("from 0% to 50%");
+        assertThat(shell.runLine("config set replica.snapshot-bandwidth 1KiB").err())
+                .contains("at least 1 MiB");
+        assertThat(shell.runLine("config set health.slow-fsync soon").err()).contains("a time from 1 ms");
+        assertThat(shell.runLine("config show nothing").err()).contains("no setting or section aitta.nothing");
+        assertThat(shell.runLine("config reset slow-log.threshold").err()).contains("had no value");
+        assertThat(shell.runLine("config set quota.table.oders keys=1").err()).contains("no table 'oders' yet");
+        assertThat(shell.runLine("config set quota.user.nobody keys=1").err()).contains("no user 'nobody' yet");
+    }
+}

@@ -15,6 +15,9 @@ import java.util.function.Consumer;
  * is limited separately, by {@link #memory()}. Thread-safe, without locks.
  */
 public final class AdmissionControl {
+    /** A connection with fewer requests in flight has a short pipeline; see {@link #tryEnter}. */
+    private static final int LONG_PIPELINE = 32;
+
     private final LimitSettings limits;
     private final AtomicInteger requests = new AtomicInteger();
     private final MemoryBudget memory;
@@ -73,14 +76,14 @@ public final class AdmissionControl {
      * Admits one call of a stream session. The caller must call {@link #leave} once when the call completes. Such calls
      * count as requests, but get no {@link Ticket} objects, because there are tens of thousands of them.
      *
-     * @param isPipelined see {@link #tryEnter}
+     * @param inFlight see {@link #tryEnter}
      * @throws ApiException if the limit is reached
      */
-    public void enter(boolean isPipelined) {
+    public void enter(int inFlight) {
         if (stopping) {
             throw stopping();
         }
-        if (!tryEnter(isPipelined)) {
+        if (!tryEnter(inFlight)) {
             throw overloaded("aitta.limits.in-flight-requests", limits.inFlightRequests());
         }
     }
@@ -89,12 +92,14 @@ public final class AdmissionControl {
      * Admits a request if the node is below its limit, even after {@link #stop()}. The Redis port uses this: it waits
      * for capacity instead of rejecting requests, and replies to all that have arrived before it closes.
      *
-     * @param isPipelined whether the connection has other requests in flight. Such requests leave a quarter of the limit
-     *     unused, so that a few pipelines that wait for a busy partition do not lock out the clients of other tables
+     * @param inFlight the number of other requests that the connection has in flight. Long pipelines leave a quarter of the
+     *     limit unused, and short ones an eighth, so that a few pipelines that wait for a busy partition do not lock out
+     *     the other clients
      */
-    public boolean tryEnter(boolean isPipelined) {
+    public boolean tryEnter(int inFlight) {
         int limit = limits.inFlightRequests();
-        if (requests.incrementAndGet() > (isPipelined ? limit - limit / 4 : limit)) {
+        int reserved = inFlight == 0 ? 0 : inFlight < LONG_PIPELINE ? limit / 8 : limit / 4;
+        if (requests.incrementAndGet() > limit - reserved) {
             requests.decrementAndGet();
             return false;
         }

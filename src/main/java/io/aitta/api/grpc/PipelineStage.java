@@ -297,7 +297,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                     String message = id == 0 ? "the id of a call cannot be 0" : "the id " + id + " is in use";
                     throw ApiException.inField(ErrorReason.BAD_PIPELINE_CALL, "id", message);
                 }
-                admission.enter(held > 1);
+                admission.enter(held - 1);
             } catch (ApiException rejected) {
                 calls.open(request, own, bytes, false, origin, this::responded).fail(rejected);
                 return Optional.empty();

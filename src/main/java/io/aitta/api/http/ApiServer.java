@@ -216,7 +216,7 @@ final class ApiServer {
         RequestContext context = context(found, request);
         var codec = codec(found, request);
         int maxBytes = codec.maxBodyBytes();
-        admission.enter(false);
+        admission.enter(0);
         // An upload gets a memory account of its own. If the budget evicts it, the connection survives and the client
         // gets status 429, which tells it that nothing was written.
         var upload = admission.memory().open("the HTTP upload from " + AuditLog.from(request), 0);

@@ -121,7 +121,7 @@ final class Pipeline {
 
     /** Returns false if the node has no capacity for another request. */
     boolean tryAdmit(Request request) {
-        if (!admission.tryEnter(!runs.isEmpty())) {
+        if (!admission.tryEnter(runs.size())) {
             return false;
         }
         isExclusive = dispatch.isExclusive(request);

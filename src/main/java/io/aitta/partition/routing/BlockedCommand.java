@@ -9,7 +9,6 @@ import io.aitta.kv.StandIns;
 import io.aitta.partition.replica.requests.PartitionAccess.Rejection;
 import io.aitta.partition.replica.requests.PartitionAccess.Wait;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.RejectionCause;
 import io.aitta.proto.v1.ErrorReason;
@@ -233,7 +232,7 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     @Override
     public void reportUsed(int position) {
         var standIn = standIns.get(position);
-        var call = new QueuedWrite.Call(false, WritePolicy.KEEP_TRYING, 0, response -> {});
+        var call = QueuedWrite.Call.ofLane(response -> {});
         table.add(new QueuedWrite(
                 call, 0, toKey(standIn.key(), standIn.used()), table.node.clock.nanos() + STAND_IN_NANOS));
     }
@@ -256,7 +255,6 @@ final class BlockedCommand implements Wait, SpanningWait.Actions {
     }
 
     private QueuedWrite.Call callOf(Consumer<WriteReply> event) {
-        return new QueuedWrite.Call(
-                false, WritePolicy.KEEP_TRYING, 0, response -> change(() -> event.accept(response.reply())));
+        return QueuedWrite.Call.ofLane(response -> change(() -> event.accept(response.reply())));
     }
 }

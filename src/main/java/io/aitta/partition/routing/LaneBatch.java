@@ -55,6 +55,11 @@ final class LaneBatch {
     private static final State UNWRITTEN = new State.Unwritten();
     private static final State IN_FLIGHT = new State.InFlight();
 
+    /** The part of a batch that {@code count} writes with {@code bytes} in total take; above 1 if they do not fit. */
+    static double shareOf(int count, long bytes) {
+        return Math.max((double) count / MAX_OPERATIONS, (double) bytes / MAX_BYTES);
+    }
+
     /** Collects the writes of the next batch. */
     static final class Builder {
         private final boolean isConditional;

@@ -14,8 +14,9 @@ import java.util.function.Predicate;
 /**
  * The writes of a {@link Lane} that are in no batch, in the order in which they must take effect. The queue keeps that
  * order for each connection, and lets the other connections overtake a connection that is <em>held</em>: one that waits
- * for a notice from the primary, for example that its rows are loaded. All connections share one deque, because a hold
- * is rare, and a deque for each connection would cost a lookup for each write.
+ * for a notice from the primary, for example that its rows are loaded. If the queue exceeds one batch,
+ * small backlogs overtake large ones ({@link Promotion}). All connections share one deque, because both cases are rare,
+ * and a deque for each connection would cost a lookup for each write.
  */
 final class LaneQueue implements Iterable<QueuedWrite> {
     /** A hold ends after this long even without a notice: the primary may have failed, or the notice may be lost. */
@@ -23,6 +24,9 @@ final class LaneQueue implements Iterable<QueuedWrite> {
 
     /** Invariant: a write is in at most one queue, and only once ({@link QueuedWrite#isQueued}). */
     private final ArrayDeque<QueuedWrite> writes = new ArrayDeque<>();
+
+    /** Invariant: the total size of the operations of {@link #writes}. */
+    private long bytes;
 
     /** The held connections, each with the monotonic time at which its hold ends anyway. */
     private final Map<Integer, Long> heldUntilNanos = new HashMap<>();
@@ -53,17 +57,23 @@ final class LaneQueue implements Iterable<QueuedWrite> {
         writes.addFirst(enter(write));
     }
 
-    private static QueuedWrite enter(QueuedWrite write) {
+    private QueuedWrite enter(QueuedWrite write) {
         Invariant.check(!write.isQueued, "a write is queued twice");
         write.isQueued = true;
+        bytes += write.write.operation().length;
         return write;
+    }
+
+    private void leave(QueuedWrite write) {
+        write.isQueued = false;
+        bytes -= write.write.operation().length;
     }
 
     /** Removes the selected writes, and returns them in order. */
     List<QueuedWrite> removeAll(Predicate<QueuedWrite> which) {
         var removed = new ArrayList<QueuedWrite>(0);
         writes.removeIf(write -> which.test(write) && removed.add(write));
-        removed.forEach(write -> write.isQueued = false);
+        removed.forEach(this::leave);
         return removed;
     }
 
@@ -74,11 +84,13 @@ final class LaneQueue implements Iterable<QueuedWrite> {
      * @param prepare is called for each write that leaves the queue, and returns false if the write must be dropped
      */
     void fill(LaneBatch.Builder batch, Predicate<QueuedWrite> prepare) {
+        if (LaneBatch.shareOf(writes.size(), bytes) > 1) {
+            Promotion.reorder(writes, this::isHeld);
+        }
         var held = new ArrayList<QueuedWrite>(0);
         var waiting = new ArrayList<QueuedWrite>(0);
         for (QueuedWrite write; (write = writes.peek()) != null; writes.remove()) {
-            if (!heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection())
-                    || waitsForOtherLane(write, waiting)) {
+            if (isHeld(write) || waitsForOtherLane(write, waiting)) {
                 held.add(write);
                 continue;
             }
@@ -86,12 +98,16 @@ final class LaneQueue implements Iterable<QueuedWrite> {
                 batch.leaveWriteOut();
                 break;
             }
-            write.isQueued = false;
+            leave(write);
             if (prepare.test(write)) {
                 batch.add(write);
             }
         }
         Lists.reverse(held).forEach(writes::addFirst);
+    }
+
+    private boolean isHeld(QueuedWrite write) {
+        return !heldUntilNanos.isEmpty() && heldUntilNanos.containsKey(write.connection());
     }
 
     /** @param waiting the writes before this one that were found waiting. The write is added if it must wait too */

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.Invariant;
 import io.aitta.kv.WriteDelay;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Deliveries;
 import io.aitta.proto.record.v1.Operation;
@@ -169,16 +168,12 @@ final class LaneWaiters {
     private void acknowledge(long below, long nowNanos) {
         isAcknowledging = true;
         byte[] cancel = Operation.newBuilder().setCancel(identity()).build().toByteArray();
-        var call = new QueuedWrite.Call(
-                false,
-                WritePolicy.KEEP_TRYING,
-                0,
-                response -> table.change(lane, () -> {
-                    isAcknowledging = false;
-                    if (response.reply() instanceof WriteReply.Done) {
-                        acknowledgedBelow = Math.max(acknowledgedBelow, below);
-                    }
-                }));
+        var call = QueuedWrite.Call.ofLane(response -> table.change(lane, () -> {
+            isAcknowledging = false;
+            if (response.reply() instanceof WriteReply.Done) {
+                acknowledgedBelow = Math.max(acknowledgedBelow, below);
+            }
+        }));
         lane.add(new QueuedWrite(call, 0, Write.toPartition(lane.partition, cancel), nowNanos + POLL_NANOS));
     }
 

@@ -2,7 +2,6 @@ package io.aitta.partition.routing;
 
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.RedisReply;
 import org.slf4j.Logger;
@@ -18,11 +17,7 @@ final class QueuedPutBack extends QueuedWrite {
 
     /** @param pop the blocking command that took the elements. The put-back goes to the same partition and slots */
     QueuedPutBack(Write pop, byte[] operation) {
-        super(
-                new Call(false, WritePolicy.KEEP_TRYING, 0, QueuedPutBack::logFailure),
-                0,
-                new Write(pop.partition(), pop.slots(), false, operation),
-                0);
+        super(Call.ofLane(QueuedPutBack::logFailure), 0, new Write(pop.partition(), pop.slots(), false, operation), 0);
     }
 
     @Override

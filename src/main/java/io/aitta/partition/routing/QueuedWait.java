@@ -6,7 +6,6 @@ import io.aitta.common.Invariant;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.requests.PartitionAccess.Response;
 import io.aitta.partition.replica.requests.PartitionAccess.Write;
-import io.aitta.partition.replica.requests.PartitionAccess.WritePolicy;
 import io.aitta.partition.replica.requests.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Waiting;
@@ -120,7 +119,7 @@ final class QueuedWait extends QueuedWrite {
     }
 
     private QueuedWait(Write write, long deadlineNanos, Consumer<Response> observer, boolean isOrphan) {
-        super(new Call(false, WritePolicy.KEEP_TRYING, 0, observer), 0, write, deadlineNanos);
+        super(Call.ofLane(observer), 0, write, deadlineNanos);
         this.isOrphan = isOrphan;
     }
 

@@ -43,7 +43,20 @@ class QueuedWrite extends OpenWrites.Link {
         /** Whether the call has filled a log entry, and its remaining writes have yielded to those of other calls. */
         boolean hasFilledEntry;
 
+        /** Whether the call serves blocked clients: a waiter, a put-back, or another write that the lane makes itself. */
+        final boolean isOfLane;
+
         Call(boolean isFast, WritePolicy policy, long timeoutNanos, Consumer<Response> observer) {
+            this(isFast, policy, timeoutNanos, observer, false);
+        }
+
+        static Call ofLane(Consumer<Response> observer) {
+            return new Call(false, WritePolicy.KEEP_TRYING, 0, observer, true);
+        }
+
+        private Call(
+                boolean isFast, WritePolicy policy, long timeoutNanos, Consumer<Response> observer, boolean isOfLane) {
+            this.isOfLane = isOfLane;
             this.isFast = isFast;
             this.policy = policy;
             this.timeoutNanos = timeoutNanos;
@@ -67,6 +80,9 @@ class QueuedWrite extends OpenWrites.Link {
 
     /** Whether the write has ever joined a batch. If not, it has certainly had no effect. */
     boolean wasSent;
+
+    /** Whether this was the oldest write that a {@link Promotion} has overtaken. */
+    boolean wasOvertaken;
 
     /** How often the primary has deferred this write to load its rows. */
     private int deferrals;

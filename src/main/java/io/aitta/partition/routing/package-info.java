@@ -20,6 +20,12 @@
  * remain from the previous batch. So the result is always one that a single batch in flight could have had. A new
  * primary rejects a conditional batch whose predecessor it has not evaluated, which costs a round trip.
  *
+ * <p><b>Connections share the batches.</b> A queue is first in, first out while it fits into one batch. Beyond that,
+ * the connections with the smallest backlogs go first, for up to half of a batch ({@code Promotion}). So beside a flood,
+ * a write usually waits for the batch in flight and for its own, instead of for the whole queue. Only the order within
+ * a connection is guaranteed. The primary needs no such rule, because each node's lane has only one batch there, or a
+ * few over a long distance.
+ *
  * <p><b>Cold writes wait in their lane</b>, not at the primary, where they would hold up the batch of all connections.
  * The primary gives such a write the outcome "deferred", and likewise the later writes of its connection in that batch
  * ({@code Deferral}). That outcome is stored in the write session like any other, so a batch that is sent again stays

@@ -139,6 +139,9 @@ final class LaneLedger {
     /** The newest write that took effect in a slot, of each connection of a node and of each call. */
     private final Map<List<Object>, Item> newest = new HashMap<>();
 
+    /** How often a write that never yields took effect after a later write of another connection of its node. */
+    int overtaken;
+
     LaneLedger(LaneWorld world) {
         this.world = world;
         TAGS.forEach(tag -> lists.put(tag, new ArrayDeque<>()));
@@ -198,14 +201,18 @@ final class LaneLedger {
         item.applied.set(slots.first(), slots.last() + 1);
         for (var tag : TAGS) {
             if (item.kind != Kind.WAIT && slots.contains(tag.slot())) {
-                // Without deferrals, a node has one connection, and no kind of call overtakes the node's earlier
-                // writes.
-                int connection = item.call.keepsTrying && world.hasSlowDisks ? -1 : item.call.connection;
+                // Without deferrals and floods, a node has one connection, and no kind of call overtakes the node's
+                // earlier writes.
+                int connection = item.call.keepsTrying && world.hasSeveralConnections() ? -1 : item.call.connection;
                 var ofNode = newest.merge(List.of(item.call.node, connection, tag), item, LaneLedger::newer);
                 var ofCall = newest.merge(List.of(item.call, tag), item, LaneLedger::newer);
                 // A call that retries during an outage also yields to later calls.
                 var first = item.call.keepsTrying ? ofCall : ofNode;
                 world.check(first == item, () -> first + " overtook " + item);
+                if (!item.call.keepsTrying
+                        && newest.merge(List.of(item.call.node, tag), item, LaneLedger::newer) != item) {
+                    overtaken++;
+                }
             }
         }
     }

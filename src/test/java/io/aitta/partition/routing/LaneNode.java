@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import static io.aitta.partition.routing.LaneWorld.FIRST;
 import static io.aitta.partition.routing.LaneWorld.MILLI;
 
+import com.google.common.primitives.Bytes;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.Invariant;
@@ -49,6 +50,9 @@ final class LaneNode implements Placements {
 
     private static final List<ErrorReason> REJECTIONS = List.of(
             ErrorReason.NO_PRIMARY, ErrorReason.NO_QUORUM, ErrorReason.OVERLOADED, ErrorReason.DEADLINE_EXCEEDED);
+
+    /** Enlarges the operation that follows it, and has no other effect: the parser keeps only the last kind. */
+    private static final byte[] PADDING = Commands.write("set", "k", "x".repeat(300_000));
 
     final String name;
     final Lanes lanes;
@@ -144,7 +148,7 @@ final class LaneNode implements Placements {
 
     private void write() {
         var call = new Call(name, world.random.nextInt(3) == 0, world.time.nanos(), deadline());
-        call.connection = world.hasSlowDisks ? world.random.nextInt(3) : 0;
+        call.connection = world.hasSeveralConnections() ? world.random.nextInt(3) : 0;
         var items = new ArrayList<Item>();
         for (int left = world.pick(List.of(1, 1, 2, 6)); left > 0; left--) {
             int dice = world.random.nextInt(20);
@@ -227,6 +231,9 @@ final class LaneNode implements Placements {
                                 null);
                 };
         itemsByOperation.put(parse(operation), item);
+        if (world.isFlooded && item.kind == Kind.SET && item.call.connection != 0) {
+            operation = Bytes.concat(PADDING, operation);
+        }
         return item.kind == Kind.FLUSH
                 ? Write.toAllKeys(FIRST, SlotRange.ALL, operation)
                 : Write.toKeys(FIRST, tag.slot(), operation);

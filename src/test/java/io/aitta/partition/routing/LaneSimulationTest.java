@@ -1,5 +1,7 @@
 package io.aitta.partition.routing;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.aitta.Seeds;
 import io.aitta.Simulator;
 import java.util.concurrent.atomic.AtomicReference;
@@ -35,6 +37,28 @@ class LaneSimulationTest {
             world.breaksLanes = true;
             world.run();
         });
+    }
+
+    @Test
+    @Simulator(minSeeds = 6)
+    void allGuaranteesHoldWhileSmallBacklogsOvertakeAFlood() {
+        Seeds.each(3, seed -> flooded(seed).run());
+    }
+
+    /** This world defers no writes, so only a promotion lets one connection overtake another. */
+    @Test
+    void aFloodedWorldPromotesWrites() {
+        var world = flooded(1);
+        world.run();
+
+        assertThat(world.hasSlowDisks).isFalse();
+        assertThat(world.ledger.overtaken).isPositive();
+    }
+
+    private static LaneWorld flooded(long seed) {
+        var world = new LaneWorld(seed, LaneBug.NONE, Seeds.isRepeating());
+        world.isFlooded = true;
+        return world;
     }
 
     /** The simulation must find each planted fault. Otherwise it would prove nothing when it finds none. */

@@ -66,6 +66,9 @@ final class LaneWorld {
     /** Whether lanes sometimes get a response that breaks their invariants, so that they must be replaced. */
     boolean breaksLanes;
 
+    /** Whether the nodes have several connections, one with writes so large that the queues often exceed a batch. */
+    boolean isFlooded;
+
     LaneJobs jobs;
 
     private final List<LaneNode> nodes = new ArrayList<>();
@@ -141,6 +144,10 @@ final class LaneWorld {
         }
         pass(0);
         return counts;
+    }
+
+    boolean hasSeveralConnections() {
+        return hasSlowDisks || isFlooded;
     }
 
     /** The workers' lanes are spared, because a job is lost if the lane that puts it back is replaced. */

@@ -70,8 +70,9 @@ import org.junit.jupiter.api.Test;
  */
 class AdminRejectionsTest {
     private static final int LAST = 255;
-    /** Methods whose requests cannot be invalid, or that {@link AdminServiceTest} tests. */
-    private static final Set<String> ELSEWHERE = Set.of("ListSettings", 
+    /** Methods whose requests cannot be invalid, or that {@link AdminServiceTest} or {@code ConfigCommandTest} tests. */
+    private static final Set<String> ELSEWHERE = Set.of(
+            "ListSettings",
             "PauseBalancing",
             "CheckCluster",
             "ListNodes",

@@ -218,7 +218,6 @@ export class ClusterMap {
         ['Split from', partition.parent],
         ['Size', partition.load ? bytes(partition.load.store_bytes) : null],
         ['Busy', partition.load ? `${partition.load.busy_percent} %` : null],
-        ['Hot slot', partition.load?.hot_slot],
         ['Term', count(partition.term)],
         ['Voters wanted', partition.replicas_wanted],
         ['Migration', partition.migration && partition.migration !== '0' ? `#${partition.migration}` : null],

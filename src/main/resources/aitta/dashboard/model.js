@@ -117,10 +117,6 @@ export function attention(nodes, partitions, topology, since, minorityWarning) {
   if (late.length > 0) {
     tell('warn', 'late', `${some(late)} with a replica more than ${LAG_WORTH_TELLING} entries behind`);
   }
-  const hot = partitions.filter((partition) => partition.load?.hot_slot !== undefined);
-  if (hot.length > 0) {
-    tell('warn', 'hot', `${some(hot)} with a hot key, which the slow log names`);
-  }
   if (topology?.balancing_paused) {
     tell('warn', 'balancing', 'balancing is paused');
   }

@@ -333,8 +333,7 @@ export class SlowLog {
     const requests = data.requests ?? [];
     const since = requests.length > 0 ? `: ${count(withWaiters(requests))} since ${clock(Math.min(...timesOf(requests)))}` : '';
     const silent = data.silent_nodes?.length > 0 ? `, ${data.silent_nodes.join(', ')} did not respond` : '';
-    const hot = (data.hot_keys ?? []).map((one) => `, hot key ${visible(one.key)} in ${nameOf(one)}`).join('');
-    text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${since}${silent}${hot}`);
+    text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${since}${silent}`);
     const groups = grouped(requests);
     this.groups.show(groups, (row, group) => attribute(row.querySelector('button'), 'aria-expanded', String(group.key === this.chosen)));
     byId('slow-log-group').hidden = this.chosen === null;

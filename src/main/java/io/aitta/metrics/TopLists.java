@@ -1,5 +1,7 @@
 package io.aitta.metrics;
 
+import static io.aitta.common.TopEntries.valueOf;
+
 import io.aitta.metrics.RequestSampler.Sample;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
@@ -61,6 +63,7 @@ public final class TopLists {
         var samples = window.samples().stream()
                 .filter(sample ->
                         request.getTable().isEmpty() || request.getTable().equals(sample.table()))
+                .filter(sample -> request.getKey().isEmpty() || request.getKey().equals(sample.key()))
                 .toList();
         double seconds = window.nanos() / 1e9;
         var total = new Sum();
@@ -122,13 +125,5 @@ public final class TopLists {
                         .thenComparing(TopEntry::getName))
                 .limit(limit)
                 .toList();
-    }
-
-    private static double valueOf(TopEntry entry, TopOrder order) {
-        return switch (order) {
-            case TOP_ORDER_BYTES -> entry.getBytesPerSecond();
-            case TOP_ORDER_TIME -> entry.getExecutionMillisPerSecond();
-            case TOP_ORDER_UNSPECIFIED, TOP_ORDER_REQUESTS, UNRECOGNIZED -> entry.getRequestsPerSecond();
-        };
     }
 }

@@ -54,6 +54,16 @@ class RequestSamplerTest {
     }
 
     @Test
+    void theListsCanBeLimitedToOneKey() {
+        load(100, 10);
+
+        var top = TopLists.of(sampler.window(nowNanos), GetTopRequest.newBuilder().setKey("hot").build());
+
+        assertThat(top.getKeysList()).extracting(TopEntry::getName).containsExactly("hot");
+        assertThat(top.getUsers(0).getRequestsPerSecond()).isEqualTo(10);
+    }
+
+    @Test
     void aSingleSlowOrLargeRequestIsFoundInAHighLoad() {
         load(100_000, 2);
         request("t", "slow", 100, SECOND / 2);

@@ -62,10 +62,6 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         var own = partitions.stream()
                 .filter(partition -> partition.getTable().equals(name))
                 .toList();
-        own.stream()
-                .map(Partition::getLoad)
-                .filter(PartitionLoad::hasHotSlot)
-                .forEach(load -> status.addHotSlots(load.getHotSlot()));
         status.setWithoutPrimary((int) own.stream()
                 .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());

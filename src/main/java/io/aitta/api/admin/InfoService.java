@@ -171,11 +171,6 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .sorted(Comparator.comparingLong(slow -> -slow.getWallTimeMillis()))
                     .limit(most)
                     .forEach(response::addRequests);
-            new TreeMap<>(reports.usage().partitions()).forEach((id, partition) -> partition
-                    .hot()
-                    .filter(hot ->
-                            request.getTable().isEmpty() || request.getTable().equals(id.table()))
-                    .ifPresent(hot -> response.addHotKeys(encoded(id, hot))));
             for (var table : view.current().tables()) {
                 var traffic = CrossPartitionReports.combined(
                         table.name(), reports.nodes().values());
@@ -188,14 +183,5 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .forEach(node -> response.addSilentNodes(node.value()));
             return response.build();
         });
-    }
-
-    private static HotKey.Builder encoded(PartitionId id, PartitionUsage.HotSlot hot) {
-        return HotKey.newBuilder()
-                .setTable(id.table())
-                .setPartition(id.partition())
-                .setSlot(hot.slot())
-                .setKey(TextSanitizer.escaped(hot.key()))
-                .setPercent(hot.percent());
     }
 }

@@ -158,7 +158,6 @@ final class InfoCommand extends AdminCliCommand {
         add(text, table.getWithoutPrimary(), "without primary");
         add(text, table.getUnderReplicated(), "with too few voters");
         add(text, table.getReplicasDown(), "replicas down");
-        add(text, table.getHotSlotsCount(), "with a hot key (see slow-log)");
         return text.toString();
     }
 

@@ -24,7 +24,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "slow-log",
         description = {
-            "Prints the last slow requests, the newest first, hot keys, and what crosses partitions.",
+            "Prints the last slow requests, the newest first, and what crosses partitions.",
             "The settings aitta.slow-log of a node say which requests count as slow, and how many it "
                     + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
                     + "(waiting for other writes and the binlog), EXECUTION (of the command or script, also of a read), "
@@ -61,19 +61,11 @@ final class SlowLogCommand extends AdminCliCommand {
         print(
                 slow,
                 unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()))
-                        + hotKeys(slow)
                         + CrossPartitionReport.causes(slow.getCrossPartitionMap()));
         if (!isJson() && slow.getSilentNodesCount() > 0) {
             warn("no response from " + String.join(", ", slow.getSilentNodesList()));
         }
         return ExitStatus.DONE;
-    }
-
-    private static String hotKeys(GetSlowLogResponse slow) {
-        return slow.getHotKeysList().stream()
-                .map(hot -> "hot key '" + hot.getKey() + "': its slot " + hot.getSlot() + " gets " + hot.getPercent()
-                        + " % of the writes to " + PartitionId.label(hot.getTable(), hot.getPartition()) + "\n")
-                .collect(Collectors.joining());
     }
 
     private static String table(List<SlowRequest> requests) {

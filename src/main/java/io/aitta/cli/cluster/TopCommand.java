@@ -1,5 +1,6 @@
 package io.aitta.cli.cluster;
 
+import io.aitta.common.TopEntries;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
@@ -31,7 +32,7 @@ import picocli.CommandLine.Option;
                     + "from CLIENT SETNAME if it has one.",
             "--table prints only requests to one table, --node only those that one node received."
         },
-        footer = {"  aitta top", "  aitta top --by time", "  aitta -o json top --by bytes | jq -r '.keys[0].name'"})
+        footer = {"  aitta top", "  aitta top --by time", "  aitta top --key product:17", "  aitta -o json top --by bytes | jq -r '.keys[0].name'"})
 @JsonResponse(GetTopResponse.class)
 final class TopCommand extends AdminCliCommand {
     @Option(
@@ -43,29 +44,31 @@ final class TopCommand extends AdminCliCommand {
     @Option(names = "--node", paramLabel = "NODE", description = "Only requests that this node received.")
     private @Nullable String node;
 
+    @Option(names = "--key", paramLabel = "KEY", description = "Only requests for this key, written as top prints it.")
+    private String key = "";
+
     @Option(names = "--limit", paramLabel = "N", description = "The length of each list, 1 to 100 (default: 5).")
     private int limit = 5;
-
-    private record Measure(TopOrder order, ToDoubleFunction<TopEntry> value) {}
 
     @Override
     int execute() {
         Numbers.checkWithin("--limit", limit, 1, 100);
-        var measure =
+        var order =
                 switch (by) {
-                    case "requests" -> new Measure(TopOrder.TOP_ORDER_REQUESTS, TopEntry::getRequestsPerSecond);
-                    case "bytes" -> new Measure(TopOrder.TOP_ORDER_BYTES, TopEntry::getBytesPerSecond);
-                    case "time" -> new Measure(TopOrder.TOP_ORDER_TIME, TopEntry::getExecutionMillisPerSecond);
+                    case "requests" -> TopOrder.TOP_ORDER_REQUESTS;
+                    case "bytes" -> TopOrder.TOP_ORDER_BYTES;
+                    case "time" -> TopOrder.TOP_ORDER_TIME;
                     default ->
                         throw CommandException.badInput("--by must be requests, bytes or time, not " + Text.quote(by));
                 };
         var request = GetTopRequest.newBuilder()
                 .setTable(tableOption().orElse(""))
                 .setNode(node == null ? "" : node)
-                .setOrder(measure.order)
+                .setKey(key)
+                .setOrder(order)
                 .setLimit(limit);
         var top = admin().getTop(request.build());
-        print(top, unused -> text(top, measure));
+        print(top, unused -> text(top, order));
         if (!isJson() && top.getSilentNodesCount() > 0) {
             warn("the requests of " + String.join(", ", top.getSilentNodesList())
                     + " are missing: no response, or an older release");
@@ -73,13 +76,13 @@ final class TopCommand extends AdminCliCommand {
         return ExitStatus.DONE;
     }
 
-    private static String text(GetTopResponse top, Measure measure) {
+    private static String text(GetTopResponse top, TopOrder order) {
         var total = top.getTotal();
         if (total.getRequestsPerSecond() == 0) {
             return "no requests in the last ten seconds\n";
         }
-        double whole = measure.value.applyAsDouble(total);
-        ToDoubleFunction<TopEntry> share = entry -> measure.value.applyAsDouble(entry) / whole;
+        double whole = TopEntries.valueOf(total, order);
+        ToDoubleFunction<TopEntry> share = entry -> TopEntries.valueOf(entry, order) / whole;
         return "about " + rate(total.getRequestsPerSecond()) + " requests, " + bytes(total) + " and "
                 + rate(total.getExecutionMillisPerSecond()) + " ms of execution a second\n"
                 + list("KEY", top.getKeysList(), share)

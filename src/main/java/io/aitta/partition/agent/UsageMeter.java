@@ -160,7 +160,6 @@ public final class UsageMeter {
         // The load of a coordinator does not depend on where its keys are.
         replica.load().hotSlot().filter(hot -> !replica.id().isCoordinator()).ifPresent(hot -> usage.getHotBuilder()
                 .setSlot(hot.slot())
-                .setKey(hot.key())
                 .setPercent(hot.percent()));
         return usage.build();
     }
@@ -215,7 +214,7 @@ public final class UsageMeter {
                 usage.getLargestBucketBytes(),
                 usage.getBusy(),
                 usage.hasHot()
-                        ? Optional.of(new PartitionUsage.HotSlot(hot.getSlot(), hot.getKey(), hot.getPercent()))
+                        ? Optional.of(new PartitionUsage.HotSlot(hot.getSlot(), hot.getPercent()))
                         : Optional.empty());
     }
 }

@@ -24,8 +24,7 @@ public record PartitionUsage(
     /**
      * A slot that gets most of the writes of a busy partition.
      *
-     * @param key a prefix of the slot's most frequently written key, which only administrators may see
      * @param percent the slot's percentage of the partition's writes
      */
-    public record HotSlot(int slot, ByteString key, int percent) {}
+    public record HotSlot(int slot, int percent) {}
 }

@@ -89,7 +89,7 @@ public final class SplitAdvice {
             estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS_LITTLE)
                     .addExplanation("The split would spread the data, but add little throughput, because slot "
                             + hot.get().slot() + " gets " + hot.get().percent()
-                            + " % of its partition's writes. 'aitta slow-log' shows the hot key.");
+                            + " % of its partition's writes. 'aitta top' shows the hot key.");
         } else {
             estimate.setVerdict(SplitVerdict.SPLIT_VERDICT_HELPS)
                     .addExplanation("The split would spread the data and the load over the nodes.");

@@ -169,7 +169,7 @@ public final class SplitPolicy {
         if (usage.hot().isPresent()) {
             return usage.hot()
                     .map(hot -> "gets " + hot.percent() + " % of its writes in slot " + hot.slot()
-                            + ", which no split can divide; 'aitta slow-log' shows the hot key");
+                            + ", which no split can divide; 'aitta top' shows the hot key");
         }
         if (!table.isSharded()) {
             // Size alone is no reason to split the table, and so slow down its requests for several keys: one partition

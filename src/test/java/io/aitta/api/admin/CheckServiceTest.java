@@ -166,20 +166,19 @@ class CheckServiceTest {
     }
 
     @Test
-    void aHotSlotIsReportedWithoutItsKey() {
+    void aHotSlotIsReportedWithTheAdviceToRunTop() {
         var partition = view.current().partitionsOf("users").get(0);
         var usage =
                 PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
         usage.getHotBuilder()
                 .setSlot(7)
-                .setKey(ByteString.copyFromUtf8("secret"))
                 .setPercent(80);
         nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
                 .setIdleCore(true)
                 .putPrimaries(partition.id().encoded(), usage.build()));
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its writes in slot 7")
-                .doesNotContain("secret");
+                .contains("aitta top");
     }
 
     @Test

@@ -31,7 +31,7 @@ class SplitAdviceTest {
 
     @Test
     void aSplitHelpsLittleAgainstAHotSlot() {
-        var hot = Optional.of(new PartitionUsage.HotSlot(7, ByteString.EMPTY, 80));
+        var hot = Optional.of(new PartitionUsage.HotSlot(7, 80));
         var usage = new PartitionUsage(new PartitionId("t", 1, 0), SlotRange.ALL, 0, 0, 0.9, hot);
         assertThat(SplitAdvice.of("t", traffic(1_000, 0), List.of(usage), List.of())
                         .getVerdict())

@@ -151,7 +151,7 @@ class SplitPolicyTest {
         cluster.step();
         measure(MIB, 0, 0.2, null);
         assertThat(settled()).as("a short burst").isOne();
-        measure(MIB, 0, 0.9, new PartitionUsage.HotSlot(7, ByteString.EMPTY, 80));
+        measure(MIB, 0, 0.9, new PartitionUsage.HotSlot(7, 80));
         assertThat(settled()).as("a hot key").isOne();
         measure(MIB, 0, 0.9, null);
         assertThat(settled()).isEqualTo(2);

@@ -19,7 +19,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * How busy a replica's actor is, and whether one slot is the cause. Measuring is cheap: the actor does a few additions
+ * How busy a replica's actor is, and whether one slot is the cause, so that a split would not help. Measuring is cheap: the actor does a few additions
  * for each log entry, and decodes ten randomly sampled operations a second. Thread-safe.
  */
 public final class WriteLoad {
@@ -27,7 +27,6 @@ public final class WriteLoad {
     private static final long MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final int MAX_SAMPLES = 64;
     private static final int MIN_SAMPLES = 8;
-    private static final int MAX_KEY_BYTES = 80;
 
     // No slot counts as hot if both the busy fraction and the write rate are below these thresholds. HOT_BUSY is the
     // lowest allowed value of aitta.split.max-busy.
@@ -36,7 +35,7 @@ public final class WriteLoad {
 
     private record Totals(long busyNanos, long writes) {}
 
-    private record Sample(long atNanos, int slot, ByteString key) {}
+    private record Sample(long atNanos, int slot) {}
 
     private final SlidingWindow<Totals> window = new SlidingWindow<>();
     private final Queue<Sample> samples = EvictingQueue.create(MAX_SAMPLES);
@@ -61,10 +60,7 @@ public final class WriteLoad {
             sampledPeriod = endNanos / SAMPLE_NANOS;
             Operations.firstKeyOf(operations.get(ThreadLocalRandom.current().nextInt(operations.size())))
                     .map(ByteString::toByteArray)
-                    .ifPresent(key -> samples.add(new Sample(
-                            endNanos,
-                            KeyHash.slotOf(key),
-                            ByteString.copyFrom(key, 0, Math.min(key.length, MAX_KEY_BYTES)))));
+                    .ifPresent(key -> samples.add(new Sample(endNanos, KeyHash.slotOf(key))));
         }
     }
 
@@ -88,14 +84,9 @@ public final class WriteLoad {
                 || busy() < HOT_BUSY && window.perSecond(Totals::writes) < HOT_WRITES_PER_SECOND) {
             return Optional.empty();
         }
-        List<Sample> ofSlot = mostFrequent(samples, Sample::slot);
-        Sample hottest = mostFrequent(ofSlot, Sample::key).get(0);
-        return Optional.of(new HotSlot(hottest.slot, hottest.key, 100 * ofSlot.size() / samples.size()))
-                .filter(hot -> hot.percent() >= 50);
-    }
-
-    private static List<Sample> mostFrequent(Collection<Sample> samples, Function<Sample, Object> by) {
-        return Collections.max(
-                samples.stream().collect(Collectors.groupingBy(by)).values(), Comparator.comparingInt(List::size));
+        return samples.stream().collect(Collectors.groupingBy(Sample::slot, Collectors.counting())).entrySet().stream()
+                .filter(slot -> 2 * slot.getValue() >= samples.size())
+                .findFirst()
+                .map(slot -> new HotSlot(slot.getKey(), (int) (100 * slot.getValue() / samples.size())));
     }
 }

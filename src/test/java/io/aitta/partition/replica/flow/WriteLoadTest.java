@@ -25,7 +25,7 @@ class WriteLoadTest {
     @Test
     void aHashTagIsHotOnlyWhileItCausesLoad() {
         write(60, i -> i % 4 == 0 ? "k" + i : i % 4 == 1 ? "{a}" + i : "{a}hot");
-        assertThat(load.hotSlot()).contains(new PartitionUsage.HotSlot(15_495, ByteString.copyFromUtf8("{a}hot"), 75));
+        assertThat(load.hotSlot()).contains(new PartitionUsage.HotSlot(15_495, 75));
         write(1, i -> "{a}hot");
         assertThat(load.hotSlot()).isEmpty();
     }

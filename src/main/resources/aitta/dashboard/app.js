@@ -1,7 +1,7 @@
 // The entry point: polls the node, and passes its responses to the views.
 
 import { denies, Feed, hasToken, useToken } from './api.js';
-import { GAP_MILLIS, LineChart, Samples } from './chart.js';
+import { GAP_MILLIS, LineChart, marksLegend, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
 import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
 import { KeyBrowser } from './keys.js';
@@ -39,7 +39,7 @@ const feeds = {
   nodes: new Feed('nodes', 1000, () => ['nodes'], toldNodes, { steady: true }),
   topology: new Feed('topology', 10_000, () => ['topology'], told),
   partitions: new Feed('partitions', 2000, livePartitions, told),
-  info: new Feed('info', 1000, () => ['info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined }], toldInfo),
+  info: new Feed('info', 1000, () => ['info', { history: Date.now() - sampledAt > GAP_MILLIS || undefined, events: true }], toldInfo),
   migrations: new Feed('migrations', 2000, () => ['migrations', { ended: true }], told),
   top: new Feed('top', 3000, () => ['top', { limit: TOP_ENTRIES, order: byId('top-order').value }], told),
   slowLog: new Feed('slow-log', 3000, () => ['slow-log', { limit: SLOW_REQUESTS }], told),
@@ -74,7 +74,8 @@ function toldInfo(feed) {
   if (feed.error) {
     samples.add(now, {});
   } else {
-    const { traffic, tables = [], nodes = [], history = [] } = feed.data;
+    const { traffic, tables = [], nodes = [], history = [], events = [] } = feed.data;
+    samples.setEvents(now, events);
     if (history.length > 0) {
       const past = (one) => ({ at: now - number(one.age_millis), values: chartValues(one.traffic, number(one.max_lag), Object.entries(one.nodes)) });
       samples.backfill(sampledAt, history.map(past));
@@ -126,6 +127,8 @@ function told() {
 }
 
 // ---- charts ------------------------------------------------------------------------------------------------------------
+
+byId('marks-legend').append(...marksLegend());
 
 const charts = [
   new LineChart(byId('chart-throughput'), {

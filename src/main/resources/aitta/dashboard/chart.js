@@ -1,19 +1,52 @@
-// Small line charts over the last minutes: SVG, with a crosshair for pointer and arrow keys.
+// Small line charts over the last minutes: SVG, with marks for events, and a crosshair for pointer and arrow keys.
 
 import { attribute, el, svg, text } from './dom.js';
 
-const HEIGHT = 172;
-const MARGIN = { top: 8, right: 10, bottom: 22, left: 52 };
+const HEIGHT = 182;
+const MARGIN = { top: 18, right: 10, bottom: 22, left: 52 };
 const LONGEST_MILLIS = 15 * 60_000;
 const SHORTEST_MILLIS = 60_000;
 const MAX_SAMPLES = 1200;
 /** Samples further apart than this are drawn with a gap between them. */
 export const GAP_MILLIS = 12_000;
 
-/** The recent samples, bounded by the chart's time window. */
+/** The pointer selects a mark from this distance, in pixels. */
+const MARK_REACH = 6;
+/** A selected sample shows the events this near to it: half a step of the history, and the jitter of the ages. */
+const MARK_MILLIS = 3000;
+
+/** The kinds of events. Each has a shape around (0, 0), so that colour is not the only difference. */
+const MARKS = {
+  CLUSTER_EVENT_KIND_ELECTION: { name: 'election', label: 'election', shape: 'M0,-5L5,0L0,5L-5,0Z' },
+  CLUSTER_EVENT_KIND_MOVE: { name: 'move', label: 'move', shape: 'M-4,-5L5,0L-4,5Z' },
+  CLUSTER_EVENT_KIND_LOAD: { name: 'load', label: 'table load', shape: 'M-4,-4H4V4H-4Z' },
+  CLUSTER_EVENT_KIND_PAUSE: { name: 'pause', label: 'long pause', shape: 'M-4,-5H-1V5H-4ZM1,-5H4V5H1Z' },
+};
+
+const timeOf = (at) => new Date(at).toLocaleTimeString('en-GB');
+
+/** The items of the legend that explains the marks of all charts. */
+export function marksLegend() {
+  const icon = ({ name, shape }) => svg('svg', { class: `mark ${name}`, width: 12, height: 12, viewBox: '-6 -6 12 12', 'aria-hidden': 'true' }, svg('path', { d: shape }));
+  return Object.values(MARKS).map((mark) => el('li', {}, icon(mark), mark.label));
+}
+
+/** The recent samples and events, bounded by the chart's time window. */
 export class Samples {
   constructor() {
     this.list = [];
+    this.events = [];
+  }
+
+  /** @param events those of a response that has arrived at the time `now` */
+  setEvents(now, events) {
+    this.events = events
+      .filter((event) => Object.hasOwn(MARKS, event.kind))
+      .map((event) => ({
+        ...MARKS[event.kind],
+        at: now - Number(event.age_millis ?? 0),
+        description: event.count > 1 ? `${event.description}, and ${event.count - 1} more` : event.description,
+      }));
   }
 
   /** @param values by series; null: not known */
@@ -40,15 +73,17 @@ export class LineChart {
    * @param format of values; @param tick of the axis labels
    */
   constructor(place, { title, series, format, tick, samples }) {
-    Object.assign(this, { format, tick, samples, chosen: null });
+    Object.assign(this, { format, tick, samples, chosen: null, marked: [] });
     this.legend = el('ul', { class: 'legend' });
     this.when = el('span', { class: 'quiet when' }, 'now');
     this.drawing = svg('svg', { height: HEIGHT, 'aria-hidden': 'true' });
     this.grid = svg('g', { class: 'grid' });
     this.lines = svg('g');
     this.hair = svg('g', { class: 'hair', visibility: 'hidden' });
-    this.drawing.append(this.grid, this.lines, this.hair);
-    this.plot = el('div', { class: 'plot', tabindex: 0, role: 'group', 'aria-label': `${title}. Use the left and right arrow keys to read the values.` }, this.drawing);
+    this.marks = svg('g');
+    this.note = el('ul', { class: 'events', hidden: true });
+    this.drawing.append(this.grid, this.marks, this.lines, this.hair);
+    this.plot = el('div', { class: 'plot', tabindex: 0, role: 'group', 'aria-label': `${title}. Use the left and right arrow keys to read the values, and Page Up and Page Down to go to the events.` }, this.drawing, this.note);
     this.spoken = el('p', { class: 'hidden', 'aria-live': 'polite' });
     place.append(el('h3', {}, title, this.when), this.legend, this.plot, this.spoken);
     this.setSeries(series);
@@ -74,14 +109,17 @@ export class LineChart {
   #listen() {
     this.plot.addEventListener('pointermove', (event) => {
       const x = event.clientX - this.drawing.getBoundingClientRect().left;
-      this.#choose(this.#nearest(this.from + ((x - MARGIN.left) / this.width) * (this.to - this.from)), false);
+      const mark = nearest(this.marked, this.#time(x));
+      this.#choose(mark && Math.abs(this.#x(mark.at) - x) <= MARK_REACH ? mark.sample : nearest(this.samples.list, this.#time(x)), false);
     });
     this.plot.addEventListener('pointerleave', () => this.#choose(null, false));
     this.plot.addEventListener('blur', () => this.#choose(null, false));
     this.plot.addEventListener('keydown', (event) => {
       const list = this.samples.list;
       const at = this.chosen === null ? list.length : list.indexOf(this.chosen);
-      const next = { ArrowLeft: at - 1, ArrowRight: at + 1, Home: 0, End: list.length - 1 }[event.key];
+      const marked = this.marked.map((mark) => list.indexOf(mark.sample));
+      const [earlier, later] = [marked.findLast((i) => i < at) ?? at, marked.find((i) => i > at) ?? at];
+      const next = { ArrowLeft: at - 1, ArrowRight: at + 1, Home: 0, End: list.length - 1, PageUp: earlier, PageDown: later }[event.key];
       if (next !== undefined && list.length > 0) {
         event.preventDefault();
         this.#choose(list[Math.min(Math.max(next, 0), list.length - 1)], true);
@@ -91,16 +129,17 @@ export class LineChart {
     });
   }
 
-  #nearest(time) {
-    return this.samples.list.reduce((best, one) => (!best || Math.abs(one.at - time) < Math.abs(best.at - time) ? one : best), null);
-  }
-
   #choose(sample, aloud) {
     this.chosen = sample;
     this.#read();
     if (aloud && sample) {
-      text(this.spoken, `${this.when.textContent}: ${this.series.map((one) => `${one.label} ${this.#shown(sample, one)}`).join(', ')}`);
+      const values = this.series.map((one) => `${one.label} ${this.#shown(sample, one)}`).join(', ');
+      text(this.spoken, [`${this.when.textContent}: ${values}`, ...this.#chosenMarks().map((mark) => mark.description)].join('. '));
     }
+  }
+
+  #chosenMarks() {
+    return this.chosen ? this.marked.filter((mark) => mark.sample === this.chosen || Math.abs(mark.at - this.chosen.at) <= MARK_MILLIS) : [];
   }
 
   #shown(sample, one) {
@@ -115,8 +154,11 @@ export class LineChart {
       this.chosen = null;
     }
     const sample = this.chosen ?? list[list.length - 1];
-    text(this.when, this.chosen ? new Date(this.chosen.at).toLocaleTimeString('en-GB') : 'now');
+    text(this.when, this.chosen ? timeOf(this.chosen.at) : 'now');
     this.series.forEach((one, i) => text(this.values[i], this.#shown(sample, one)));
+    const marks = this.#chosenMarks();
+    this.note.hidden = marks.length === 0;
+    this.note.replaceChildren(...marks.map((mark) => el('li', {}, el('span', { class: 'quiet' }, timeOf(mark.at)), ' ', mark.description)));
     this.hair.setAttribute('visibility', this.chosen ? 'visible' : 'hidden');
     if (this.chosen) {
       this.#cross(this.chosen);
@@ -133,6 +175,10 @@ export class LineChart {
 
   #x(at) {
     return MARGIN.left + ((at - this.from) / (this.to - this.from)) * this.width;
+  }
+
+  #time(x) {
+    return this.from + ((x - MARGIN.left) / this.width) * (this.to - this.from);
   }
 
   #y(value) {
@@ -153,6 +199,7 @@ export class LineChart {
     const step = niceStep(highest);
     this.top = Math.max(step, Math.ceil(highest / step) * step);
     this.#drawGrid(step);
+    this.#drawMarks(shown);
     this.series.forEach((one, i) => {
       const { line, area } = this.#trace(shown, one.id);
       attribute(this.paths[i], 'd', line);
@@ -161,6 +208,17 @@ export class LineChart {
       }
     });
     this.#read();
+  }
+
+  /** An event belongs to the sample that is nearest in time, through which the keys reach it. */
+  #drawMarks(shown) {
+    const events = shown.length === 0 ? [] : this.samples.events.filter((event) => event.at >= this.from);
+    this.marked = events.map((event) => ({ ...event, sample: nearest(shown, event.at) }));
+    this.marks.replaceChildren(
+      ...this.marked.map(({ name, shape, at }) =>
+        svg('g', { class: `mark ${name}`, transform: `translate(${this.#x(at).toFixed(1)},7)` }, svg('line', { y1: 6, y2: HEIGHT - MARGIN.bottom - 7 }), svg('path', { d: shape })),
+      ),
+    );
   }
 
   #drawGrid(step) {
@@ -206,6 +264,10 @@ export class LineChart {
     }
     return { line, area: last === null ? area : `${area}V${base}Z` };
   }
+}
+
+function nearest(items, time) {
+  return items.reduce((best, one) => (!best || Math.abs(one.at - time) < Math.abs(best.at - time) ? one : best), null);
 }
 
 /** Picks a step of 1, 2 or 5 times a power of ten that gives three to five grid lines. */

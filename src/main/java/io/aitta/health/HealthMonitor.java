@@ -343,6 +343,11 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
+    /** See {@link FsyncProbe#millis()}. */
+    public int fsyncMillis() {
+        return disks.fsyncMillis().getAsInt();
+    }
+
     /** The median fsync latency of the other nodes in milliseconds; 0 if none is known. */
     private synchronized int peerFsyncMillis() {
         int[] known = peers.values().stream()

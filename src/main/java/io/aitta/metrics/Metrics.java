@@ -36,6 +36,8 @@ public final class Metrics implements AutoCloseable {
     private final ReplicaMetrics replicas;
     private final SlowLog slowLog;
     private final RequestSampler sampler = new RequestSampler(System.nanoTime());
+    private final EventLog events;
+    private final LongPauses longPauses;
     private final Tracing tracing;
     private final int errorsPerSecond;
     private final Duration longGcPause;
@@ -71,9 +73,19 @@ public final class Metrics implements AutoCloseable {
         Gauge.builder("aitta.heap.limit.bytes", HeapShare::heapBytes)
                 .description("The maximum size of the heap")
                 .register(registry);
+        Gauge.builder("aitta.hottest.key.requests.per.second", () -> sampler.window(System.nanoTime())
+                        .hottestKeyPerSecond())
+                .description("The rate of this node's requests for their most frequent key, in the last ten seconds")
+                .register(registry);
+        Gauge.builder("aitta.slow.execution.threads", () -> sampler.window(System.nanoTime())
+                        .slowExecutionThreads())
+                .description("Execution time per second of this node's requests that ran for 20 ms or longer")
+                .register(registry);
         requests = new RequestMetrics(registry, settings.tables());
         journal = new JournalMetrics(registry);
-        replicas = new ReplicaMetrics(registry);
+        events = new EventLog(node, System::nanoTime);
+        longPauses = new LongPauses(settings.longGcPause(), events);
+        replicas = new ReplicaMetrics(registry, events);
         slowLog = new SlowLog(settings, registry);
         errorsPerSecond = settings.errorsPerSecond();
         longGcPause = settings.longGcPause();
@@ -112,6 +124,10 @@ public final class Metrics implements AutoCloseable {
 
     public CrossPartitionMeter crossPartition() {
         return replicas.transactions().byTable();
+    }
+
+    public EventLog events() {
+        return events;
     }
 
     public SlowLog slowLog() {
@@ -153,6 +169,7 @@ public final class Metrics implements AutoCloseable {
     public void close() {
         tracing.close();
         collections.close();
+        longPauses.close();
         registry.close();
     }
 }

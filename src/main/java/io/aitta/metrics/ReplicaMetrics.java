@@ -1,5 +1,6 @@
 package io.aitta.metrics;
 
+import io.aitta.common.PartitionId;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.DistributionSummary;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -24,9 +25,11 @@ public final class ReplicaMetrics {
     private final Counter failures;
     private final Counter expiredKeys;
     private final TransactionMetrics transactions;
+    private final EventLog events;
     private volatile long maxLag;
 
-    ReplicaMetrics(MeterRegistry registry) {
+    ReplicaMetrics(MeterRegistry registry, EventLog events) {
+        this.events = events;
         transactions = new TransactionMetrics(registry);
         operations = DistributionSummary.builder("aitta.batch.operations")
                 .description("Operations per log entry of this node's primaries")
@@ -77,7 +80,7 @@ public final class ReplicaMetrics {
 
     /** An instance whose metrics are not exported. */
     public static ReplicaMetrics none() {
-        return new ReplicaMetrics(new CompositeMeterRegistry());
+        return new ReplicaMetrics(new CompositeMeterRegistry(), new EventLog("", () -> 0));
     }
 
     public TransactionMetrics transactions() {
@@ -120,7 +123,8 @@ public final class ReplicaMetrics {
     }
 
     /** Counts an election that a replica of this node has won. */
-    public void elected() {
+    public void elected(PartitionId partition) {
+        events.elected(partition);
         elections.increment();
     }
 

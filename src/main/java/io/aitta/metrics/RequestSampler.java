@@ -2,6 +2,7 @@ package io.aitta.metrics;
 
 import com.google.common.collect.EvictingQueue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.aitta.proto.v1.GetTopRequest;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ThreadLocalRandom;
@@ -58,7 +59,23 @@ public final class RequestSampler {
             long executionNanos) {}
 
     /** @param nanos the time that the samples cover; positive */
-    public record Window(List<Sample> samples, long nanos) {}
+    public record Window(List<Sample> samples, long nanos) {
+        private static final long SLOW_EXECUTION_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+        /** The rate of the first key of {@code aitta top}; 0 if no key stands out. */
+        double hottestKeyPerSecond() {
+            var top = TopLists.of(this, GetTopRequest.getDefaultInstance());
+            return top.getKeysCount() == 0 ? 0 : top.getKeys(0).getRequestsPerSecond();
+        }
+
+        /** How many threads the slow commands and scripts have kept busy on average. */
+        double slowExecutionThreads() {
+            return samples.stream()
+                    .filter(sample -> sample.executionNanos >= SLOW_EXECUTION_NANOS)
+                    .mapToDouble(sample -> sample.weight * sample.executionNanos / nanos)
+                    .sum();
+        }
+    }
 
     /** @param units on average, one request is sampled for this many units of cost; at least 1 */
     private record Stride(double units, long sinceNanos) {

@@ -360,7 +360,7 @@ final class NodeMeters {
                         .orElse(0.0));
     }
 
-    private boolean isOrchestrator() {
+    boolean isOrchestrator() {
         return messages.current().getOrchestratorNode().equals(self.value());
     }
 

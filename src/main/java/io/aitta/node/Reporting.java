@@ -4,6 +4,7 @@ import io.aitta.common.HeapShare;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.resources.RoleLog;
+import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeReport;
 import java.time.Duration;
@@ -48,10 +49,16 @@ record Reporting(
                 disk.monitor()::disks,
                 disk::bytesForReplicas,
                 base.metrics(),
-                gauges,
+                () -> withFsync(gauges.get()),
                 base.security()::certificates,
                 this::conditions);
         NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
+    }
+
+    private LoadReport withFsync(LoadReport holdings) {
+        var report = holdings.toBuilder();
+        report.getStatusBuilder().setFsyncMillis(link.monitor().fsyncMillis());
+        return report.build();
     }
 
     private NodeReport conditions() {
@@ -116,6 +123,7 @@ record Reporting(
         meters.ofBackups(
                 link.view(), () -> frontend.backups().progress().getShippedMillis(), resources.clock()::millis);
         base.opened(link.view().subscribe(meters::countEndedMoves));
+        base.opened(link.view().subscribe(new TopologyEvents(metrics.events(), meters::isOrchestrator)));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         link.system()
                 .scheduler()

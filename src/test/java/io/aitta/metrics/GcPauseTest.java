@@ -14,6 +14,8 @@ class GcPauseTest {
             System.gc();
             Await.until("the JVM has announced its pause", () -> strict.longGcPauseMillis() > 0);
             assertThat(tolerant.longGcPauseMillis()).isZero();
+            Await.until("the pause is an event", () -> !strict.events().events().isEmpty());
+            assertThat(tolerant.events().events()).isEmpty();
         }
     }
 

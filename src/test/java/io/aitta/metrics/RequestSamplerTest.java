@@ -57,10 +57,23 @@ class RequestSamplerTest {
     void theListsCanBeLimitedToOneKey() {
         load(100, 10);
 
-        var top = TopLists.of(sampler.window(nowNanos), GetTopRequest.newBuilder().setKey("hot").build());
+        var top = TopLists.of(
+                sampler.window(nowNanos),
+                GetTopRequest.newBuilder().setKey("hot").build());
 
         assertThat(top.getKeysList()).extracting(TopEntry::getName).containsExactly("hot");
         assertThat(top.getUsers(0).getRequestsPerSecond()).isEqualTo(10);
+    }
+
+    @Test
+    void theGaugesOfTheAlertsMeasureTheHottestKeyAndOnlySlowExecutions() {
+        assertThat(sampler.window(nowNanos).hottestKeyPerSecond()).isZero();
+        load(100, 10);
+        request("t", "slow", 100, 2 * SECOND);
+        request("t", "quick", 100, SECOND / 100);
+
+        assertThat(sampler.window(nowNanos).hottestKeyPerSecond()).isEqualTo(10);
+        assertThat(sampler.window(nowNanos).slowExecutionThreads()).isEqualTo(0.2);
     }
 
     @Test

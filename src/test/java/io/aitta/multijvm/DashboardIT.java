@@ -188,6 +188,64 @@ class DashboardIT {
                 .isTrue();
     }
 
+    @Test
+    void theChartsMarkTheElectionsOfANewTableAndInfoHasTheFsyncTimes() {
+        stage.ownTable();
+        open();
+        page.await("all('#chart-latency .mark.election').length > 0");
+        page.evaluate("one('#chart-latency .plot').focus()");
+        Await.until("the keys reach the election", CLIENT_LIMIT, () -> {
+            page.press("PageUp");
+            return page.text("#chart-latency [aria-live]").contains(" became primary of ");
+        });
+        assertThat(json(URI.create(pageOf(cluster.node(1)) + "aitta/v1/info")).findValues("fsync_millis"))
+                .hasSize(3)
+                .allMatch(millis -> millis.asInt() > 0);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"light", "dark"})
+    void eachKindOfMarkHasALegendAndATextForPointerAndKeyboard(String theme) throws IOException {
+        var info = json(URI.create(pageOf(cluster.node(1)) + "aitta/v1/info?history=true"));
+        var history = info.putArray("history");
+        for (int age = 600_000; age > 0; age -= 5_000) {
+            var sample = history.addObject().put("age_millis", age);
+            sample.putObject("traffic").put("write_p99_millis", age % 120_000 == 0 ? 300 : 20);
+            sample.putObject("nodes");
+        }
+        var events = info.putArray("events");
+        var kinds = List.of("ELECTION", "MOVE", "LOAD", "PAUSE", "OF_A_LATER_RELEASE");
+        for (int i = 0; i < kinds.size(); i++) {
+            events.addObject()
+                    .put("kind", "CLUSTER_EVENT_KIND_" + kinds.get(i))
+                    .put("age_millis", 480_000 - 120_000 * i)
+                    .put("count", i + 1)
+                    .put("description", "<b>" + kinds.get(i));
+        }
+        page.respond("/info", new Page.Instead(200, info.toString()));
+        page.prefer(theme);
+        open();
+        page.await("all('#chart-latency .mark').length === 4");
+        assertThat(page.texts("#marks-legend li")).containsExactly("election", "move", "table load", "long pause");
+
+        // The ages of the stub never grow, so a poll would move the marks. Without polls they stand still.
+        page.respond("/info", new Page.Instead(503, "{}"));
+        page.await("!one('[data-for=\"info\"]').hidden");
+        page.evaluate("one('#chart-latency .plot').focus()");
+        page.press("PageUp", "PageUp", "PageUp", "PageUp", "PageDown");
+        assertThat(page.text("#chart-latency .events")).endsWith("<b>MOVE, and 1 more");
+        assertThat(page.text("#chart-latency [aria-live]")).endsWith("<b>MOVE, and 1 more");
+        page.press("Escape");
+        assertThat(page.evaluate("one('#chart-latency .events').hidden").asBoolean())
+                .isTrue();
+
+        page.evaluate("one('#chart-latency .plot').dispatchEvent(new PointerEvent('pointermove',"
+                + " {clientX: one('#chart-latency .mark.election').getBoundingClientRect().left + 1}))");
+        assertThat(page.text("#chart-latency .events")).endsWith("<b>ELECTION");
+        assertThat(tooPale()).isEmpty();
+        page.screenshot(Path.of("target", "marks-" + theme + ".png"));
+    }
+
     private static ObjectNode json(URI address) {
         try {
             return (ObjectNode) DevTools.JSON.readTree(address.toURL());

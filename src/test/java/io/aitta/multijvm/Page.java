@@ -23,25 +23,18 @@ final class Page implements AutoCloseable {
     private static final Duration LIMIT = Duration.ofSeconds(15);
 
     /** The protocol's codes of keys that do not type a character. */
-    private static final Map<String, Integer> CODES = Map.of(
-            "Tab",
-            9,
-            "Enter",
-            13,
-            "Escape",
-            27,
-            "End",
-            35,
-            "Home",
-            36,
-            "ArrowLeft",
-            37,
-            "ArrowUp",
-            38,
-            "ArrowRight",
-            39,
-            "ArrowDown",
-            40);
+    private static final Map<String, Integer> CODES = Map.ofEntries(
+            Map.entry("Tab", 9),
+            Map.entry("Enter", 13),
+            Map.entry("Escape", 27),
+            Map.entry("PageUp", 33),
+            Map.entry("PageDown", 34),
+            Map.entry("End", 35),
+            Map.entry("Home", 36),
+            Map.entry("ArrowLeft", 37),
+            Map.entry("ArrowUp", 38),
+            Map.entry("ArrowRight", 39),
+            Map.entry("ArrowDown", 40));
 
     /** A request that the page has made. */
     record Sent(String url, Map<String, String> headers) {}

@@ -11,7 +11,6 @@ import io.aitta.proto.v1.LoadSample;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
-import io.aitta.proto.v1.PartitionLoad;
 import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;

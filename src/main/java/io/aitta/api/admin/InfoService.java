@@ -3,10 +3,9 @@ package io.aitta.api.admin;
 import com.google.common.collect.Maps;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
-import io.aitta.common.PartitionId;
+import io.aitta.metrics.EventLog;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.TopLists;
 import io.aitta.orchestrator.TopologyView;
@@ -22,17 +21,14 @@ import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
-import io.aitta.proto.v1.HotKey;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.TopOrder;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
-import io.aitta.topology.reconciler.PartitionUsage;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -61,6 +57,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                 .setLoad(true)
                 .setCrossPartition(CrossPartitionQuery.newBuilder().setTable(request.getTable()))
                 .setHistory(request.getHistory())
+                .setEvents(request.getEvents())
                 .build();
         // Ask every node, because only the primary knows the lag of its secondaries.
         return live.ofNodes(ids(nodes("")), query, wanted, call.deadlineNanos()).thenApply(reports -> {
@@ -93,6 +90,8 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
             if (request.getHistory()) {
                 response.addAllHistory(InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
             }
+            response.addAllEvents(
+                    EventLog.combined(reports.nodes().values().stream().flatMap(own -> own.getEventsList().stream())));
             return response.build();
         });
     }

@@ -28,7 +28,8 @@ import picocli.CommandLine.Option;
             "Load and latency are those of the last 10 s. A request counts for the node that the client "
                     + "sent it to. Failures do not include requests that were rejected because of bad input. KEYS "
                     + "READ/S and OPS/S are the work of a node's own replicas, whichever node got the request. A "
-                    + "lag is in log entries. A CPU of 100 %% is one busy core, and MEMORY is the resident set size.",
+                    + "lag is in log entries. A CPU of 100 %% is one busy core, and MEMORY is the resident set size. "
+                    + "FSYNC MS is the time of the last test fsync, which a node does once a second.",
             "For tables with several partitions, a further table covers the last 5 to 10 minutes: the share of requests "
                     + "that crossed partitions, the coordinator's turns, and how often other requests waited for its locks.",
             "The last table has used/limit in MiB: for the heap after garbage collection (? in a node's first "
@@ -87,6 +88,7 @@ final class InfoCommand extends AdminCliCommand {
                 .column("STORE", responded(node -> ByteSizes.approximate(node.getStoreBytes())))
                 .column("BINLOGS", responded(node -> ByteSizes.approximate(node.getJournalBytes())))
                 .column("DISK FREE", responded(InfoCommand::diskFree))
+                .column("FSYNC MS", node -> node.getFsyncMillis() == 0 ? "" : node.getFsyncMillis())
                 .column("PRIMARIES", NodeStatus::getPrimaries)
                 .column("REPLICAS", node -> node.getPrimaries() + node.getSecondaries() + node.getLearners())
                 .column("MAX LAG", responded(NodeStatus::getMaxLag))

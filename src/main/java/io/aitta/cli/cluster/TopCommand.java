@@ -1,6 +1,5 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.common.TopEntries;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.JsonResponse;
@@ -8,6 +7,7 @@ import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
+import io.aitta.common.TopEntries;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
 import io.aitta.proto.v1.TopEntry;
@@ -32,7 +32,12 @@ import picocli.CommandLine.Option;
                     + "from CLIENT SETNAME if it has one.",
             "--table prints only requests to one table, --node only those that one node received."
         },
-        footer = {"  aitta top", "  aitta top --by time", "  aitta top --key product:17", "  aitta -o json top --by bytes | jq -r '.keys[0].name'"})
+        footer = {
+            "  aitta top",
+            "  aitta top --by time",
+            "  aitta top --key product:17",
+            "  aitta -o json top --by bytes | jq -r '.keys[0].name'"
+        })
 @JsonResponse(GetTopResponse.class)
 final class TopCommand extends AdminCliCommand {
     @Option(

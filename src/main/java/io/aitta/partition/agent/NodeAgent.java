@@ -313,6 +313,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         if (query.getHistory()) {
             report.addAllHistory(history.samples(System.nanoTime()));
         }
+        if (query.getEvents()) {
+            report.addAllEvents(node.metrics().events().events());
+        }
         if (query.hasTop()) {
             report.setTop(TopLists.of(node.metrics().sampler().window(System.nanoTime()), query.getTop()));
         }

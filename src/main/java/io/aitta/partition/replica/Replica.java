@@ -437,7 +437,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (status.serving() && status.term().isNewerThan(reportedTerm)) {
             reportedTerm = status.term();
             restartAfter = RESTART_MIN;
-            metrics.elected();
+            metrics.elected(id);
             onPrimary.accept(id, status.term());
         }
     }

@@ -1,6 +1,5 @@
 package io.aitta.topology.reconciler;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import java.util.Optional;

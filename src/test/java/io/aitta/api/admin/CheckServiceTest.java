@@ -5,7 +5,6 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -170,9 +169,7 @@ class CheckServiceTest {
         var partition = view.current().partitionsOf("users").get(0);
         var usage =
                 PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
-        usage.getHotBuilder()
-                .setSlot(7)
-                .setPercent(80);
+        usage.getHotBuilder().setSlot(7).setPercent(80);
         nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
                 .setIdleCore(true)
                 .putPrimaries(partition.id().encoded(), usage.build()));

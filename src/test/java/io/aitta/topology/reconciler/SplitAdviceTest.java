@@ -2,7 +2,6 @@ package io.aitta.topology.reconciler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.CrossPartitionTraffic;

@@ -3,7 +3,6 @@ package io.aitta.topology.reconciler;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
 import io.aitta.topology.PartitionInfo;

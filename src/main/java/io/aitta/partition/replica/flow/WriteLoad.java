@@ -7,15 +7,11 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.Operations;
 import io.aitta.metrics.SlidingWindow;
 import io.aitta.topology.reconciler.PartitionUsage.HotSlot;
-import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**

@@ -17,6 +17,7 @@ tests:
             exp_annotations:
               summary: The last successful backup is 1d 3h 0m 0s old
               description: "Look at the output of the CronJob or of aitta-backup.service. docs/operating/backup.md explains its errors."
+              runbook: docs/operating/backup.md#scheduling-and-monitoring
       - {eval_time: 31h, alertname: AittaBackupTooOld, exp_alerts: []}
 
   - name: a continuous backup that reports to one node, and stops after 10 minutes
@@ -32,7 +33,8 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: The continuous backup lacks the writes of the last 10m 10s
-              description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/operating/backup.md."
+              description: "Look at the output of the Deployment or of aitta-backup-follow.service."
+              runbook: docs/operating/backup.md#continuous-backup
 
   - name: a cluster that is never backed up
     interval: 5m
@@ -50,6 +52,7 @@ tests:
             exp_annotations:
               summary: The cluster has never been backed up
               description: "Schedule aitta backup create, as docs/operating/backup.md describes. If the data needs no backup, remove this rule."
+              runbook: docs/operating/backup.md#scheduling-and-monitoring
 
   - name: binlogs of which a reader needs more and more
     interval: 5m
@@ -65,6 +68,7 @@ tests:
             exp_annotations:
               summary: A replica or the next backup is about to lose its place in the binlogs of n1
               description: "aitta check names it. Start absent nodes, back up now, or raise aitta.replication.retention-size."
+              runbook: docs/operating/sizing.md#binlog-retention
 
   - name: a heap that is full for a moment, and one that stays full
     interval: 5m
@@ -81,3 +85,92 @@ tests:
             exp_annotations:
               summary: The heap of node n2 is 95% full after garbage collection
               description: "The node exits if its heap runs out. Give it more memory, or add nodes. aitta info shows what takes the heap."
+              runbook: docs/operating/troubleshooting.md#out-of-memory
+
+  - name: a key with a tenth of a low load, one with a small share of a high load, and then a hot key
+    interval: 30s
+    input_series:
+      - {series: 'aitta_hottest_key_requests_per_second{instance="n1"}', values: 100x40 2000x40}
+      - {series: 'aitta_request_duration_seconds_count{instance="n1"}', values: 0+30000x40 1800000+600000x39}
+      - {series: 'aitta_hottest_key_requests_per_second{instance="n2"}', values: 2000x80}
+      - {series: 'aitta_request_duration_seconds_count{instance="n2"}', values: 0+3000000x80}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: AittaHotKey, exp_alerts: []}
+      - eval_time: 35m
+        alertname: AittaHotKey
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Hot keys get 2k requests a second
+              description: "One key has over 5 % of a node's requests. aitta top names the key."
+              runbook: docs/operating/troubleshooting.md#hot-key
+
+  - name: one slow script, and later one each second
+    interval: 1m
+    input_series:
+      - {series: 'aitta_slow_execution_threads{instance="n1"}', values: 0x3 0.3 0x14 0.25x20}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: AittaSlowScripts, exp_alerts: []}
+      - eval_time: 35m
+        alertname: AittaSlowScripts
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Slow scripts or commands run for 250ms of each second
+              description: "Other requests to their partitions wait meanwhile. aitta top --by time names the script and its user."
+              runbook: docs/operating/troubleshooting.md#slow-script
+
+  - name: a steady high load, and then a flood
+    interval: 1m
+    input_series:
+      - {series: 'aitta_request_duration_seconds_count{instance="n1"}', values: 0+600000x90 57000000+3000000x30}
+    alert_rule_test:
+      - {eval_time: 85m, alertname: AittaRequestFlood, exp_alerts: []}
+      - eval_time: 110m
+        alertname: AittaRequestFlood
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: The cluster gets 50k requests a second, over three times as many as an hour ago
+              description: "aitta top names the user and the client."
+              runbook: docs/operating/troubleshooting.md#flooding-user
+
+  - name: a disk that is steadily 60 % full, and one that fills up
+    interval: 5m
+    input_series:
+      - {series: 'aitta_disk_free_bytes{instance="n1"}', values: 400x100}
+      - {series: 'aitta_disk_size_bytes{instance="n1"}', values: 1000x100}
+      - {series: 'aitta_disk_free_bytes{instance="n2"}', values: 700-4x100}
+      - {series: 'aitta_disk_size_bytes{instance="n2"}', values: 1000x100}
+    alert_rule_test:
+      - {eval_time: 4h, alertname: AittaDiskFillsUp, exp_alerts: []}
+      - eval_time: 6h
+        alertname: AittaDiskFillsUp
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n2}
+            exp_annotations:
+              summary: The disk of node n2 will be full within two days
+              description: "aitta du shows the largest prefixes, and how much of them never expires."
+              runbook: docs/operating/troubleshooting.md#disk-filling-up
+
+  - name: disks that all take 30 ms, then 1 ms except for one, beside an idle node
+    interval: 1m
+    input_series:
+      - {series: 'aitta_journal_fsync_duration_seconds_count{instance="n1"}', values: 0+1000x40}
+      - {series: 'aitta_journal_fsync_duration_seconds_sum{instance="n1"}', values: 0+30x20 601+1x19}
+      - {series: 'aitta_journal_fsync_duration_seconds_count{instance="n2"}', values: 0+1000x40}
+      - {series: 'aitta_journal_fsync_duration_seconds_sum{instance="n2"}', values: 0+30x20 601+1x19}
+      - {series: 'aitta_journal_fsync_duration_seconds_count{instance="n3"}', values: 0+1000x40}
+      - {series: 'aitta_journal_fsync_duration_seconds_sum{instance="n3"}', values: 0+30x40}
+      - {series: 'aitta_journal_fsync_duration_seconds_count{instance="n4"}', values: 0x40}
+      - {series: 'aitta_journal_fsync_duration_seconds_sum{instance="n4"}', values: 0x40}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: AittaDiskSlowerThanOthers, exp_alerts: []}
+      - eval_time: 35m
+        alertname: AittaDiskSlowerThanOthers
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: n3}
+            exp_annotations:
+              summary: fsync takes 30ms on n3, over five times as long as on most nodes
+              description: "Writes to its primaries may wait for it. aitta info shows the fsync time of each node."
+              runbook: docs/operating/troubleshooting.md#slow-disk

@@ -1,4 +1,4 @@
-# Alerts for Aitta. Critical ones cannot wait. docs/reference/metrics.md says for each metric what to do.
+# Alerts for Aitta. Critical ones cannot wait. Each has a `runbook`: a section of the documentation.
 groups:
   - name: aitta
     rules:
@@ -9,6 +9,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} does not respond"
           description: "Its metrics have been missing for a minute. Partitions keep working while a majority of their replicas is up."
+          runbook: docs/operating/troubleshooting.md#node-down
 
       - alert: AittaNodeNotReady
         expr: aitta_node_ready == 0
@@ -17,6 +18,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} runs but cannot serve requests"
           description: "GET /ready on its HTTP port shows the reason."
+          runbook: docs/operating/troubleshooting.md#node-not-ready
 
       - alert: AittaNodeIsUnhealthy
         expr: aitta_node_fault == 1
@@ -25,6 +27,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has a fault: {{ $labels.kind }}"
           description: "Other nodes take over its primaries. aitta check describes the fault and says what to do."
+          runbook: docs/operating/troubleshooting.md#node-unhealthy
 
       - alert: AittaPartitionWithoutPrimary
         expr: min by (table, partition) (aitta_partition_has_primary) == 0
@@ -33,6 +36,7 @@ groups:
         annotations:
           summary: "A replica of {{ $labels.table }}/{{ $labels.partition }} knows no primary"
           description: "If all replicas are affected, the partition takes no writes: a majority of its voters must be up. See aitta partition describe."
+          runbook: docs/operating/troubleshooting.md#partition-has-no-primary
 
       - alert: AittaUnderReplicated
         expr: max(aitta_partitions_under_replicated) > 0
@@ -41,6 +45,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have fewer replicas than wanted"
           description: "They should have been rebuilt by now. aitta migrations shows the moves, and why some wait."
+          runbook: docs/operating/cluster.md#replica-moves-slowdown-and-stuck
 
       - alert: AittaReplicaLags
         expr: max by (table, partition, replica) (aitta_replication_lag_entries) > 10000
@@ -49,6 +54,7 @@ groups:
         annotations:
           summary: "The replica of {{ $labels.table }}/{{ $labels.partition }} on {{ $labels.replica }} lacks {{ $value }} entries"
           description: "Its disk or its network cannot keep up, or it is receiving a snapshot."
+          runbook: docs/operating/troubleshooting.md#health-check-aitta-check
 
       - alert: AittaLearnerLags
         expr: max by (replica) (aitta_learner_lag_seconds) > 60
@@ -57,6 +63,7 @@ groups:
         annotations:
           summary: "A learner on {{ $labels.replica }} is {{ $value }} seconds behind"
           description: "Its reads are that old, and a failover to its region would lose those writes. See aitta region list."
+          runbook: docs/operating/second-site.md#lag
 
       - alert: AittaRequestsFail
         expr: >-
@@ -67,6 +74,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of all requests fail"
           description: "aitta_errors_total shows the reasons, and the nodes' logs have a line for each error."
+          runbook: docs/operating/troubleshooting.md#start-here
 
       - alert: AittaFaults
         expr: sum by (instance) (increase(aitta_request_duration_seconds_count{outcome="fault"}[10m])) > 0
@@ -74,6 +82,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} returned INTERNAL"
           description: "This is a bug in Aitta. The node's log has the stack trace; please report it."
+          runbook: docs/operating/monitoring.md#logging
 
       - alert: AittaJournalFails
         expr: increase(aitta_journal_failures_total[10m]) > 0
@@ -81,6 +90,7 @@ groups:
         annotations:
           summary: "The journal of node {{ $labels.instance }} failed"
           description: "The node acknowledges no writes until its journal works again. Check its disk and its log."
+          runbook: docs/operating/troubleshooting.md#journal-or-store-fails
 
       - alert: AittaSlowFsync
         expr: >-
@@ -90,6 +100,52 @@ groups:
         annotations:
           summary: "fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
           description: "Every write waits for it. The disk is slow, shared, or failing."
+          runbook: docs/operating/troubleshooting.md#slow-disk
+
+      # A node transfers its primaries by itself only from aitta.health.slow-fsync, which is 100 ms.
+      - alert: AittaDiskSlowerThanOthers
+        expr: >-
+          rate(aitta_journal_fsync_duration_seconds_sum[5m]) / rate(aitta_journal_fsync_duration_seconds_count[5m]) > 0.02
+          > 5 * scalar(quantile(0.5,
+          rate(aitta_journal_fsync_duration_seconds_sum[5m]) / (rate(aitta_journal_fsync_duration_seconds_count[5m]) > 0)))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}, over five times as long as on most nodes"
+          description: "Writes to its primaries may wait for it. aitta info shows the fsync time of each node."
+          runbook: docs/operating/troubleshooting.md#slow-disk
+
+      # Raise the limits if the application is meant to have such a key, for example a queue.
+      - alert: AittaHotKey
+        expr: >-
+          sum(aitta_hottest_key_requests_per_second
+          > on (instance) 0.05 * sum by (instance) (rate(aitta_request_duration_seconds_count[1m]))) > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hot keys get {{ $value | humanize }} requests a second"
+          description: "One key has over 5 % of a node's requests. aitta top names the key."
+          runbook: docs/operating/troubleshooting.md#hot-key
+
+      - alert: AittaSlowScripts
+        expr: sum(avg_over_time(aitta_slow_execution_threads[5m])) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Slow scripts or commands run for {{ $value | humanizeDuration }} of each second"
+          description: "Other requests to their partitions wait meanwhile. aitta top --by time names the script and its user."
+          runbook: docs/operating/troubleshooting.md#slow-script
+
+      - alert: AittaRequestFlood
+        expr: >-
+          sum(rate(aitta_request_duration_seconds_count[5m])) > 5000
+          > 3 * sum(rate(aitta_request_duration_seconds_count[10m] offset 1h))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster gets {{ $value | humanize }} requests a second, over three times as many as an hour ago"
+          description: "aitta top names the user and the client."
+          runbook: docs/operating/troubleshooting.md#flooding-user
 
       - alert: AittaStoreCannotKeepUp
         expr: aitta_store_throttled == 1 or aitta_store_background_errors > 0
@@ -98,6 +154,7 @@ groups:
         annotations:
           summary: "The store of node {{ $labels.instance }} delays writes, or cannot compact"
           description: "Check its disk. A larger aitta.store.write-buffer helps against bursts."
+          runbook: docs/operating/troubleshooting.md#journal-or-store-fails
 
       - alert: AittaExpiryLags
         expr: max by (table, partition) (aitta_expiry_lag_seconds) > 30
@@ -106,6 +163,16 @@ groups:
         annotations:
           summary: "{{ $labels.table }}/{{ $labels.partition }} removes expired keys {{ $value | humanizeDuration }} late"
           description: "They read as missing, but take space, and their events are late. Check the load and the disk of the primary's node."
+          runbook: docs/operating/troubleshooting.md#health-check-aitta-check
+
+      - alert: AittaDiskFillsUp
+        expr: aitta_disk_free_bytes / aitta_disk_size_bytes < 0.5 and predict_linear(aitta_disk_free_bytes[6h], 2 * 86400) < 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} will be full within two days"
+          description: "aitta du shows the largest prefixes, and how much of them never expires."
+          runbook: docs/operating/troubleshooting.md#disk-filling-up
 
       - alert: AittaDiskFull
         expr: aitta_disk_free_bytes / aitta_disk_size_bytes < 0.15
@@ -114,6 +181,7 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: "A node with a full disk cannot write. Add nodes or space, or delete data."
+          runbook: docs/operating/troubleshooting.md#disk-filling-up
 
       - alert: AittaMemoryNearLimit
         expr: process_resident_memory_bytes / process_memory_limit_bytes > 0.9 and on (instance) aitta_build_info
@@ -121,7 +189,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
-          description: "The system kills it at the limit. Raise the limit, or lower -Xmx or aitta.store.block-cache: see 'Out of memory' in docs/operating/troubleshooting.md."
+          description: "The system kills it at the limit. Raise the limit, or lower -Xmx or aitta.store.block-cache."
+          runbook: docs/operating/troubleshooting.md#out-of-memory
 
       - alert: AittaHeapFull
         expr: aitta_heap_live_bytes / aitta_heap_limit_bytes > 0.9
@@ -130,6 +199,7 @@ groups:
         annotations:
           summary: "The heap of node {{ $labels.instance }} is {{ $value | humanizePercentage }} full after garbage collection"
           description: "The node exits if its heap runs out. Give it more memory, or add nodes. aitta info shows what takes the heap."
+          runbook: docs/operating/troubleshooting.md#out-of-memory
 
       - alert: AittaCertificateExpiresSoon
         expr: (aitta_certificate_expiry_timestamp_seconds - time()) and aitta_certificate_renewal_due == 1
@@ -138,6 +208,7 @@ groups:
         annotations:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "aitta check names the file. Replace it; the node reloads it without a restart."
+          runbook: docs/operating/troubleshooting.md#certificate-expired
 
       - alert: AittaCertificateExpiresNow
         expr: (aitta_certificate_expiry_timestamp_seconds - time() < 2 * 86400) and aitta_certificate_renewal_due == 1
@@ -145,7 +216,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.use }} certificate of node {{ $labels.instance }} expires within two days, or has expired"
-          description: "New connections fail from then on. See 'Certificate expired' in docs/operating/troubleshooting.md."
+          description: "New connections fail from then on."
+          runbook: docs/operating/troubleshooting.md#certificate-expired
 
       - alert: AittaUnusableSecurityFile
         expr: aitta_security_unusable_files > 0
@@ -154,6 +226,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has an unusable certificate, token file or quota file"
           description: "aitta check names the file. Correct it before the node restarts."
+          runbook: docs/operating/troubleshooting.md#unusable-certificate-or-token-file
 
       # For a daily backup. Change both times to fit your schedule.
       - alert: AittaBackupTooOld
@@ -163,6 +236,7 @@ groups:
         annotations:
           summary: "The last successful backup is {{ $value | humanizeDuration }} old"
           description: "Look at the output of the CronJob or of aitta-backup.service. docs/operating/backup.md explains its errors."
+          runbook: docs/operating/backup.md#scheduling-and-monitoring
 
       # The backup reports every 30 s to any one node. The metric is 0 if the backups are not continuous.
       - alert: AittaContinuousBackupLags
@@ -171,7 +245,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The continuous backup lacks the writes of the last {{ $value | humanizeDuration }}"
-          description: "Look at the output of the Deployment or of aitta-backup-follow.service. See 'Continuous backup' in docs/operating/backup.md."
+          description: "Look at the output of the Deployment or of aitta-backup-follow.service."
+          runbook: docs/operating/backup.md#continuous-backup
 
       - alert: AittaNoBackup
         expr: max(aitta_backup_last_success_timestamp_seconds) == 0
@@ -180,6 +255,7 @@ groups:
         annotations:
           summary: "The cluster has never been backed up"
           description: "Schedule aitta backup create, as docs/operating/backup.md describes. If the data needs no backup, remove this rule."
+          runbook: docs/operating/backup.md#scheduling-and-monitoring
 
       - alert: AittaBinlogRetentionFull
         expr: aitta_binlog_needed_bytes > 0.8 * aitta_binlog_budget_bytes
@@ -188,6 +264,7 @@ groups:
         annotations:
           summary: "A replica or the next backup is about to lose its place in the binlogs of {{ $labels.instance }}"
           description: "aitta check names it. Start absent nodes, back up now, or raise aitta.replication.retention-size."
+          runbook: docs/operating/sizing.md#binlog-retention
 
       - alert: AittaRequestsAreRejected
         expr: sum by (instance) (rate(aitta_errors_total{reason="OVERLOADED"}[5m])) > 1
@@ -196,6 +273,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} is overloaded"
           description: "The error names the limit, in aitta.limits or aitta.replication. Add nodes, or send fewer requests at once."
+          runbook: docs/operating/troubleshooting.md#flooding-user
 
       - alert: AittaTopologyDiffers
         expr: max(aitta_topology_epoch) - min(aitta_topology_epoch) > 0
@@ -204,6 +282,7 @@ groups:
         annotations:
           summary: "The nodes do not know the same topology"
           description: "One of them cannot reach the others. Run aitta node list on each of them to find it."
+          runbook: docs/operating/troubleshooting.md#node-unhealthy
 
       - alert: AittaOrchestrators
         expr: sum(aitta_orchestrator_here) != 1
@@ -212,3 +291,4 @@ groups:
         annotations:
           summary: "{{ $value }} nodes run the orchestrator, not one"
           description: "None: nothing can be changed or repaired. More than one: the nodes cannot reach each other."
+          runbook: docs/operating/troubleshooting.md#quorum-lost

@@ -30,6 +30,18 @@ class MarkdownLinksTest {
     }
 
     @Test
+    void everyAlertLinksToASectionAsItsRunbook() throws IOException {
+        String[] rules =
+                Files.readString(Path.of("deploy/prometheus/aitta-alerts.yml")).split("- alert: ");
+        assertThat(List.of(rules).subList(1, rules.length)).isNotEmpty().allSatisfy(rule -> {
+            var runbook = Pattern.compile("runbook: (\\S+#\\S+)").matcher(rule);
+            assertThat(runbook.find() && resolves(Path.of("README.md"), runbook.group(1)))
+                    .as(rule)
+                    .isTrue();
+        });
+    }
+
+    @Test
     void aMissingFileAndAMissingHeadingAreFound(@TempDir Path dir) throws IOException {
         Path page = Files.writeString(
                 dir.resolve("page.md"),

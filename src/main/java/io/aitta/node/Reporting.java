@@ -5,6 +5,7 @@ import io.aitta.config.SettingsReport;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.resources.RoleLog;
+import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.proto.record.v1.MembershipReport;
 import io.aitta.proto.record.v1.NodeReport;
 import java.time.Duration;
@@ -49,11 +50,17 @@ record Reporting(
                 disk.monitor()::disks,
                 disk::bytesForReplicas,
                 base.metrics(),
-                gauges,
+                () -> withFsync(gauges.get()),
                 base.security()::certificates,
                 this::conditions,
                 new SettingsReport(base.live()));
         NodeSystem.spawn(link.system(), NodeAgent.create(parts), NodeAgent.NAME);
+    }
+
+    private LoadReport withFsync(LoadReport holdings) {
+        var report = holdings.toBuilder();
+        report.getStatusBuilder().setFsyncMillis(link.monitor().fsyncMillis());
+        return report.build();
     }
 
     private NodeReport conditions() {
@@ -118,6 +125,7 @@ record Reporting(
         meters.ofBackups(
                 link.view(), () -> frontend.backups().progress().getShippedMillis(), resources.clock()::millis);
         base.opened(link.view().subscribe(meters::countEndedMoves));
+        base.opened(link.view().subscribe(new TopologyEvents(metrics.events(), meters::isOrchestrator)));
         var sampled = new SampledMeters(metrics.registry(), metricsSettings.partitions(), sources);
         link.system()
                 .scheduler()

@@ -11,7 +11,6 @@ import io.aitta.proto.v1.LoadSample;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
-import io.aitta.proto.v1.PartitionLoad;
 import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
@@ -62,10 +61,6 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         var own = partitions.stream()
                 .filter(partition -> partition.getTable().equals(name))
                 .toList();
-        own.stream()
-                .map(Partition::getLoad)
-                .filter(PartitionLoad::hasHotSlot)
-                .forEach(load -> status.addHotSlots(load.getHotSlot()));
         status.setWithoutPrimary((int) own.stream()
                 .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());

@@ -3,10 +3,9 @@ package io.aitta.api.admin;
 import com.google.common.collect.Maps;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
-import io.aitta.common.PartitionId;
+import io.aitta.metrics.EventLog;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.TopLists;
 import io.aitta.orchestrator.TopologyView;
@@ -22,17 +21,14 @@ import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
-import io.aitta.proto.v1.HotKey;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.TopOrder;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
-import io.aitta.topology.reconciler.PartitionUsage;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -63,6 +59,7 @@ record InfoService(
                 .setLoad(true)
                 .setCrossPartition(CrossPartitionQuery.newBuilder().setTable(request.getTable()))
                 .setHistory(request.getHistory())
+                .setEvents(request.getEvents())
                 .build();
         // Ask every node, because only the primary knows the lag of its secondaries.
         return live.ofNodes(ids(nodes("")), query, wanted, call.deadlineNanos()).thenApply(reports -> {
@@ -95,6 +92,8 @@ record InfoService(
             if (request.getHistory()) {
                 response.addAllHistory(InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
             }
+            response.addAllEvents(
+                    EventLog.combined(reports.nodes().values().stream().flatMap(own -> own.getEventsList().stream())));
             return response.build();
         });
     }
@@ -173,11 +172,6 @@ record InfoService(
                     .sorted(Comparator.comparingLong(slow -> -slow.getWallTimeMillis()))
                     .limit(most)
                     .forEach(response::addRequests);
-            new TreeMap<>(reports.usage().partitions()).forEach((id, partition) -> partition
-                    .hot()
-                    .filter(hot ->
-                            request.getTable().isEmpty() || request.getTable().equals(id.table()))
-                    .ifPresent(hot -> response.addHotKeys(encoded(id, hot))));
             for (var table : view.current().tables()) {
                 var traffic = CrossPartitionReports.combined(
                         table.name(), reports.nodes().values());
@@ -190,14 +184,5 @@ record InfoService(
                     .forEach(node -> response.addSilentNodes(node.value()));
             return response.build();
         });
-    }
-
-    private static HotKey.Builder encoded(PartitionId id, PartitionUsage.HotSlot hot) {
-        return HotKey.newBuilder()
-                .setTable(id.table())
-                .setPartition(id.partition())
-                .setSlot(hot.slot())
-                .setKey(TextSanitizer.escaped(hot.key()))
-                .setPercent(hot.percent());
     }
 }

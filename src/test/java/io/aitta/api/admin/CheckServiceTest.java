@@ -5,7 +5,6 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.Release;
@@ -166,20 +165,17 @@ class CheckServiceTest {
     }
 
     @Test
-    void aHotSlotIsReportedWithoutItsKey() {
+    void aHotSlotIsReportedWithTheAdviceToRunTop() {
         var partition = view.current().partitionsOf("users").get(0);
         var usage =
                 PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
-        usage.getHotBuilder()
-                .setSlot(7)
-                .setKey(ByteString.copyFromUtf8("secret"))
-                .setPercent(80);
+        usage.getHotBuilder().setSlot(7).setPercent(80);
         nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
                 .setIdleCore(true)
                 .putPrimaries(partition.id().encoded(), usage.build()));
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its writes in slot 7")
-                .doesNotContain("secret");
+                .contains("aitta top");
     }
 
     @Test

@@ -2,7 +2,6 @@ package io.aitta.topology.reconciler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.CrossPartitionTraffic;
@@ -31,7 +30,7 @@ class SplitAdviceTest {
 
     @Test
     void aSplitHelpsLittleAgainstAHotSlot() {
-        var hot = Optional.of(new PartitionUsage.HotSlot(7, ByteString.EMPTY, 80));
+        var hot = Optional.of(new PartitionUsage.HotSlot(7, 80));
         var usage = new PartitionUsage(new PartitionId("t", 1, 0), SlotRange.ALL, 0, 0, 0.9, hot);
         assertThat(SplitAdvice.of("t", traffic(1_000, 0), List.of(usage), List.of())
                         .getVerdict())

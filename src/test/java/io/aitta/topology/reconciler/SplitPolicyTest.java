@@ -3,7 +3,6 @@ package io.aitta.topology.reconciler;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.SlotRange;
 import io.aitta.topology.PartitionInfo;
@@ -151,7 +150,7 @@ class SplitPolicyTest {
         cluster.step();
         measure(MIB, 0, 0.2, null);
         assertThat(settled()).as("a short burst").isOne();
-        measure(MIB, 0, 0.9, new PartitionUsage.HotSlot(7, ByteString.EMPTY, 80));
+        measure(MIB, 0, 0.9, new PartitionUsage.HotSlot(7, 80));
         assertThat(settled()).as("a hot key").isOne();
         measure(MIB, 0, 0.9, null);
         assertThat(settled()).isEqualTo(2);

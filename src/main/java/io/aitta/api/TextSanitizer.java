@@ -18,8 +18,13 @@ public final class TextSanitizer {
 
     /** Formats a key, escaping quotes, backslashes and everything but printable ASCII as {@code \xHH}. */
     public static String escaped(ByteString key) {
+        return escaped(key, BYTES_SHOWN);
+    }
+
+    /** Like {@link #escaped(ByteString)}, with another limit. */
+    public static String escaped(ByteString key, int bytesShown) {
         var shown = new StringBuilder();
-        for (int i = 0; i < Math.min(key.size(), BYTES_SHOWN); i++) {
+        for (int i = 0; i < Math.min(key.size(), bytesShown); i++) {
             int value = key.byteAt(i) & 0xff;
             if (value < ' ' || value > '~' || value == '\'' || value == '\\') {
                 shown.append(String.format(Locale.ROOT, "\\x%02x", value));
@@ -27,7 +32,7 @@ public final class TextSanitizer {
                 shown.append((char) value);
             }
         }
-        return key.size() > BYTES_SHOWN ? shown.append("...").toString() : shown.toString();
+        return key.size() > bytesShown ? shown.append("...").toString() : shown.toString();
     }
 
     /** Like {@link #escaped}, but a shortened key ends with a hash, because long keys often differ only in their end. */

@@ -32,6 +32,8 @@ import io.aitta.proto.v1.DropTableResponse;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FailOverResponse;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
+import io.aitta.proto.v1.GetDiskUsageRequest;
+import io.aitta.proto.v1.GetDiskUsageResponse;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
@@ -96,6 +98,7 @@ record AdminService(
         TopologyService topology,
         TopologyWatch topologyWatch,
         InfoService info,
+        DiskUsageService diskUsage,
         CheckService checks,
         ReplicaComparison comparison,
         Function<FailOverRequest, CompletionStage<RegionFailover.Outcome>> failover,
@@ -327,6 +330,11 @@ record AdminService(
     @Override
     public CompletionStage<GetTopResponse> getTop(GetTopRequest request) {
         return info.getTop(request, call);
+    }
+
+    @Override
+    public CompletionStage<GetDiskUsageResponse> getDiskUsage(GetDiskUsageRequest request) {
+        return diskUsage.getDiskUsage(request, call);
     }
 
     @Override

@@ -77,6 +77,7 @@ public record AdminServiceFactory(
         var topology = new TopologyService(messages, past, history);
         var topologyWatch = new TopologyWatch(messages);
         var info = new InfoService(view, messages, live, slowThreshold);
+        var diskUsage = new DiskUsageService(view, messages, live);
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
@@ -88,6 +89,7 @@ public record AdminServiceFactory(
                 topology,
                 topologyWatch,
                 info,
+                diskUsage,
                 checks,
                 comparison,
                 failover,

@@ -35,6 +35,7 @@ public final class ClusterCommands {
             CheckCommand.class,
             WaitHealthyCommand.class,
             TopCommand.class,
+            DiskUsageCommand.class,
             SlowLogCommand.class,
             BenchCommand.class,
             InspectCommand.class);

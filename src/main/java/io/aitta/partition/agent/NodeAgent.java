@@ -160,6 +160,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private final ActorRef<ReplicaDigester.Command> digester;
     private final LoadMeter load = new LoadMeter();
     private final UsageMeter usage;
+    private final DiskUsageMeter diskUsage;
     private final TrafficWindow traffic = new TrafficWindow();
     private final LoadHistory history = new LoadHistory();
 
@@ -180,6 +181,11 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 node.metrics(),
                 node.bytesAboveReserve(),
                 RoundExecutor.Configurator.threads(dispatcher));
+        this.diskUsage = new DiskUsageMeter(
+                replicas,
+                node.store(),
+                node.binlogs(),
+                context.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(Replica.BULK_DISPATCHER)));
         this.digester = context.spawn(
                 ReplicaDigester.create(replicas, node.snapshotLimits()),
                 "digester",
@@ -327,6 +333,10 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         }
         CompletionStage<?> complete =
                 query.getLoad() ? load().thenAccept(report::setLoad) : CompletableFuture.completedFuture(null);
+        if (query.hasDiskUsage()) {
+            complete = complete.thenCompose(loaded -> diskUsage.measure(query.getDiskUsage()))
+                    .thenAccept(measured -> measured.ifPresent(report::setDiskUsage));
+        }
         complete.thenRun(() -> ask.replyTo()
                 .tell(new Reported(
                         report.setWallTimeMillis(System.currentTimeMillis()).build())));

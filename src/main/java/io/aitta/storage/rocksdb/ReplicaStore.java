@@ -15,6 +15,8 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.raft.Membership;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -220,6 +222,16 @@ public interface ReplicaStore {
          *     Overwritten or removed rows count until they are compacted
          */
         Estimate estimate(Selection selection, long nowMillis);
+
+        /**
+         * Reads a sample of the rows of the keys in a span, in proportion to their size: see {@link SizeSampler}.
+         *
+         * @param isLate asked between reads
+         * @return false if the sample is incomplete because it was late, and must not be used
+         */
+        default boolean sample(KeySpan span, Picks picks, BooleanSupplier isLate, Consumer<SizeSampler.Leaf> leaves) {
+            throw new UnsupportedOperationException("this store has no rows to sample");
+        }
 
         /**
          * Reads all rows of collections and chunked strings, then all keys; both parts go bucket by bucket. Expired

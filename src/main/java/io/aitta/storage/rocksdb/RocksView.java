@@ -22,6 +22,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -114,6 +115,11 @@ final class RocksView implements ReplicaStore.View {
     @Override
     public ReplicaStore.Estimate estimate(Selection selection, long nowMillis) {
         return guard.call("estimate a size", () -> SpanEstimate.of(engine, snapshot, selection, nowMillis));
+    }
+
+    @Override
+    public boolean sample(KeySpan span, Picks picks, BooleanSupplier isLate, Consumer<SizeSampler.Leaf> leaves) {
+        return guard.call("sample its rows", () -> new SizeSampler(snapshot, span, leaves).sample(picks, isLate));
     }
 
     @Override

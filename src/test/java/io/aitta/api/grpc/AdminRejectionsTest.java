@@ -25,6 +25,7 @@ import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FailOverRequest;
 import io.aitta.proto.v1.FinalizeUpgradeRequest;
+import io.aitta.proto.v1.GetDiskUsageRequest;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetTopRequest;
@@ -196,6 +197,14 @@ class AdminRejectionsTest {
                 no(GetTopRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetTopRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
                 no(GetTopRequest.newBuilder().setOrderValue(9), "BAD_OPTION", "order", "TopOrder"),
+                no(GetDiskUsageRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
+                no(GetDiskUsageRequest.newBuilder().setLimit(101), "BAD_OPTION", "limit", "100"),
+                no(GetDiskUsageRequest.newBuilder().setPrefix("a"), "BAD_OPTION", "prefix", "needs a table"),
+                no(
+                        GetDiskUsageRequest.newBuilder().setTable("default").setPrefix("a".repeat(1_025)),
+                        "BAD_OPTION",
+                        "prefix",
+                        "1024"),
                 no(DescribePartitionRequest.newBuilder(), "BAD_TABLE_NAME", "table", "no table is named"),
                 no(
                         DescribePartitionRequest.newBuilder().setTable("users"),

@@ -100,6 +100,7 @@ class GrpcAuthorizerTest {
             "Admin/SetTableLearners",
             "Admin/SplitTable",
             "Admin/CompareReplicas",
+            "Admin/GetDiskUsage",
             "Loads/BeginLoad",
             "Loads/DescribeLoad",
             "Loads/AppendRun",

@@ -3,6 +3,7 @@
 import { denies, Feed, hasToken, useToken } from './api.js';
 import { GAP_MILLIS, LineChart, Samples } from './chart.js';
 import { attribute, byId, el, follow, notice, text } from './dom.js';
+import { DiskUsage } from './disk.js';
 import { bytes, count, cpu, latency, millis, number, rate, roundMillis, short, span } from './format.js';
 import { KeyBrowser } from './keys.js';
 import { ClusterMap } from './map.js';
@@ -29,6 +30,7 @@ const tables = { nodes: nodesTable(), tables: tablesTable() };
 const topLists = new TopLists();
 const slowLog = new SlowLog();
 const keys = new KeyBrowser();
+const diskUsage = new DiskUsage();
 const map = new ClusterMap(byId('cluster-map'), byId('inspector'), byId('map-table'), () => {
   feeds.partitions.refresh();
   show();
@@ -189,6 +191,7 @@ function show() {
   showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions);
   text(byId('cluster-version'), topology?.cluster_version ? `cluster version ${topology.cluster_version}` : '');
   keys.offer(topology?.tables ?? []);
+  diskUsage.offer(topology?.tables ?? []);
   if (feeds.migrations.data) {
     showMigrations(feeds.migrations.data);
   }

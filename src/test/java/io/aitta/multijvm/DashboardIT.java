@@ -217,6 +217,35 @@ class DashboardIT {
     }
 
     @Test
+    void theDiskIsMeasuredOnlyOnRequestAndAPrefixCanBeOpened() {
+        String name = stage.ownTable();
+        var table = cluster.client(CLIENT_LIMIT).table(name);
+        table.set("<b>logs:app:1", "x".repeat(90_000)).await();
+        table.set("<b>logs:web:1", "x".repeat(50_000)).await();
+        table.set("user:1", "x".repeat(10_000)).await();
+        open();
+        page.await("all('#disk-table option').some((option) => option.value === '" + name + "')");
+        page.evaluate(
+                "(one('#disk-table').value = '" + name + "', one('#disk-table').dispatchEvent(new Event('change')))");
+        assertThat(page.sent()).noneMatch(sent -> sent.url().contains("disk-usage"));
+
+        Await.until("all keys were read", Cluster.READY_LIMIT, () -> {
+            page.click("#disk-measure");
+            page.await("!one('#disk-measure').disabled");
+            return page.text("#disk-summary").matches("3 keys .* all read");
+        });
+
+        assertThat(page.texts("#disk-nodes tbody th")).containsExactly("n1", "n2", "n3");
+        assertThat(page.texts("#disk-tables tbody th")).containsExactly(name);
+        assertThat(page.texts("#disk-keys code")).containsExactly("<b>logs:app:1", "<b>logs:web:1", "user:1");
+        assertThat(page.texts("#disk-prefixes button"))
+                .containsExactly("<b>logs:", "<b>logs:app:", "<b>logs:web:", "user:");
+
+        page.click("#disk-prefixes button");
+        page.await("all('#disk-keys code').length === 2 && one('#disk-prefix').value === '<b>logs:'");
+    }
+
+    @Test
     void theSlowLogIsGroupedByOperationAndTable() {
         var log = DevTools.JSON.createObjectNode().put("threshold_millis", 100);
         for (var request : List.of("get a 900", "set a 150", "set b 200", "set a 700", "set a 300")) {

@@ -42,6 +42,7 @@ public final class DashboardRoutes {
             "app.js",
             "api.js",
             "chart.js",
+            "disk.js",
             "dom.js",
             "elements.js",
             "format.js",

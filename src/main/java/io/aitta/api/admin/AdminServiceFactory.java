@@ -79,6 +79,7 @@ public record AdminServiceFactory(
         var config = new SettingsService(commands, view, live, settings, access);
         var slowThreshold = settings.follow(now -> MetricsSettings.read(now).slowThreshold());
         var info = new InfoService(view, messages, live, slowThreshold);
+        var diskUsage = new DiskUsageService(view, messages, live);
         var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call -> new AdminService(
@@ -91,6 +92,7 @@ public record AdminServiceFactory(
                 topology,
                 topologyWatch,
                 info,
+                diskUsage,
                 checks,
                 comparison,
                 failover,

@@ -1,5 +1,8 @@
 package io.aitta.api.admin;
 
+import io.aitta.api.ApiException;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.function.Supplier;
 import io.aitta.config.LiveSettings;
 import io.aitta.config.Settings;
 import io.aitta.security.Quota;
@@ -10,11 +13,13 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Keeps the loads through this node within {@code aitta.replica.load-bandwidth}, by delaying the responses to their runs. A
- * command sends no further run until it has the response, so nothing is rejected or sent twice. Thread-safe.
+ * command sends no further run until it has the response, so a run is rarely rejected and sent twice. Thread-safe.
  */
 final class LoadPacer {
-    /** A command has up to 32 MiB in flight. With less bandwidth, its responses would come after their deadline. */
+    /** A command has up to 32 MiB in flight, and repeats a rejected run for five minutes. */
     private static final long MIN_BYTES_PER_SECOND = 1 << 20;
+
+    private static final long RETRY_MILLIS = 1_000;
 
     private volatile Optional<Quota> bandwidth = Optional.empty();
 
@@ -39,22 +44,24 @@ final class LoadPacer {
     }
 
     /**
-     * Completes with a run's response when the bandwidth allows the next run, but in time for the deadline.
+     * Sends a run, and completes with its response when the bandwidth allows the next run, but in time for the deadline.
      *
      * @param bytes the size of the run's rows
+     * @throws ApiException if the runs before this one have used up the bandwidth until the deadline
      */
-    <T> CompletionStage<T> after(long bytes, T response, long deadlineNanos) {
+    <T> CompletionStage<T> pace(long bytes, long deadlineNanos, Supplier<CompletionStage<T>> run) {
+        Quota quota = bandwidth.orElse(null);
+        if (quota == null || bytes == 0) {
+            return run.get();
+        }
         long maxMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime()) / 10 * 9;
-        var paced = new CompletableFuture<T>();
-        bandwidth.ifPresentOrElse(
-                quota -> {
-                    // Otherwise many commands at once could build up a debt that outlasts them.
-                    if (quota.waitMillis() < maxMillis) {
-                        quota.take(bytes);
-                    }
-                    paced.completeOnTimeout(response, Math.min(quota.waitMillis(), maxMillis), TimeUnit.MILLISECONDS);
-                },
-                () -> paced.complete(response));
-        return paced;
+        if (quota.waitMillis() > maxMillis) {
+            throw ApiException.of(ErrorReason.OVERLOADED, "loads have used up aitta.replica.load-bandwidth; try again later")
+                    .withRetryMillis(RETRY_MILLIS);
+        }
+        quota.take(bytes);
+        var allowed = new CompletableFuture<Boolean>()
+                .completeOnTimeout(true, Math.min(quota.waitMillis(), maxMillis), TimeUnit.MILLISECONDS);
+        return run.get().thenCompose(response -> allowed.thenApply(due -> response));
     }
 }

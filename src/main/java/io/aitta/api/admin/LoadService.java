@@ -127,16 +127,13 @@ record LoadService(
         // The run is compressed, and has about the target size before that, unless it is the last one.
         int sentBytes = request.getRun().size();
         int bytes = request.getIsLast() || sentBytes == 0 ? sentBytes : Math.max(sentBytes, RowRun.TARGET_BYTES);
-        return unlessDiskIsFull(request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos())))
-                .thenCompose(progress -> pacer.after(bytes, progress, call.deadlineNanos()));
+        return pacer.pace(bytes, call.deadlineNanos(), () -> unlessDiskIsFull(request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos()))));
     }
 
     @Override
     public CompletionStage<LoadProgress> copyRuns(LoadRequest request) {
         var sizes = pacer.isLimited() ? new TableLoads.Sizes(RowRun.TARGET_BYTES, 1) : TableLoads.Sizes.DEFAULT;
-        return unlessDiskIsFull(request.getTable(), serve(sizes, loads -> loads.copy(request, call.deadlineNanos())))
-                .thenCompose(progress -> pacer.after(
-                        progress.getIsComplete() ? 0 : RowRun.TARGET_BYTES, progress, call.deadlineNanos()));
+        return pacer.pace(RowRun.TARGET_BYTES, call.deadlineNanos(), () -> unlessDiskIsFull(request.getTable(), serve(sizes, loads -> loads.copy(request, call.deadlineNanos()))));
     }
 
     /** A replica whose disk has run out fails, and cannot say why. The caller must cancel the load instead of retrying. */

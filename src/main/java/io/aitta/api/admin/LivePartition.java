@@ -60,9 +60,15 @@ final class LivePartition {
         for (Replica.Builder replica : message.getReplicasBuilderList()) {
             var node = new NodeId(replica.getNode());
             replica.setState(state(reports.replica(info.id(), node), primary));
-            if (lacksSnapshot(
-                    replica.getState(), primary, reports.group(info.id()).map(group -> group.peers()
-                            .get(node)))) {
+            var byPrimary = reports.group(info.id()).map(group -> group.peers().get(node));
+            if (!replica.getState().getKnown()) {
+                // A new primary knows no match index of a replica that has not responded to it.
+                byPrimary
+                        .map(peer -> peer.match().value())
+                        .filter(match -> match > 0)
+                        .ifPresent(match -> replica.getStateBuilder().setLag(lag(match, primary)));
+            }
+            if (lacksSnapshot(replica.getState(), primary, byPrimary)) {
                 replica.getStateBuilder().setReceivingSnapshot(true);
             }
             primary.map(there -> there.report().getLearnerLagMillisMap().get(replica.getNode()))
@@ -155,8 +161,12 @@ final class LivePartition {
             return ReplicaState.getDefaultInstance();
         }
         var state = reported.get().getState();
+        return state.toBuilder().setLag(lag(state.getLogIndex(), primary)).build();
+    }
+
+    private static long lag(long logIndex, Optional<Leader> primary) {
         long last =
                 primary.map(there -> there.report().getState().getLogIndex()).orElse(0L);
-        return state.toBuilder().setLag(Math.max(0, last - state.getLogIndex())).build();
+        return Math.max(0, last - logIndex);
     }
 }

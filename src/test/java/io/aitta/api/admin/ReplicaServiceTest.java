@@ -111,6 +111,19 @@ class ReplicaServiceTest {
     }
 
     @Test
+    void aSilentReplicaHasTheLagThatItsPrimaryKnows() {
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
+        nodes.silent.addAll(List.of(N2, N3));
+        var acknowledged = new Peer(new LogIndex(60), true, false, false, false);
+        var neverHeard = new Peer(LogIndex.ZERO, false, false, false, false);
+        group(N1, Membership.ofVoters(N1, N2, N3), true, null, Map.of(N2, acknowledged, N3, neverHeard));
+
+        assertThat(describe().getPartition().getReplicasList())
+                .extracting(replica -> replica.getState().getLag())
+                .containsExactly(0L, 40L, 0L);
+    }
+
+    @Test
     void aNodeThatMayBeCutOffDoesNotClaimThatAPartitionHasNoPrimary() {
         List.of("n001", "n002", "n004").forEach(node -> nodes.with(node, NodeState.DOWN));
         holds("n003", replica(Role.ROLE_SECONDARY, 7, 100));

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -87,6 +88,31 @@ class WatchedMetricsTest {
         dashboard
                 .get("panels")
                 .forEach(panel -> assertThat(ids.add(panel.get("id").asInt())).isTrue());
+    }
+
+    @Test
+    void durationsAndSizesAreShownInTheirUnits() throws IOException {
+        var units =
+                Map.of("seconds_bucket", "s", "rate\\(\\w+_bytes_total", "binBps", "^\\w+_bytes\\{[^}]*}$", "bytes");
+        for (JsonNode panel : new ObjectMapper().readTree(DASHBOARD.toFile()).get("panels")) {
+            for (JsonNode target : panel.path("targets")) {
+                String expression = target.get("expr").asText();
+                units.forEach((pattern, unit) -> {
+                    if (Pattern.compile(pattern).matcher(expression).find()) {
+                        assertThat(unitOf(target, panel)).as(expression).isEqualTo(unit);
+                    }
+                });
+            }
+        }
+    }
+
+    private static String unitOf(JsonNode target, JsonNode panel) {
+        for (JsonNode override : panel.at("/fieldConfig/overrides")) {
+            if (override.at("/matcher/options").equals(target.get("refId"))) {
+                return override.at("/properties/0/value").asText();
+            }
+        }
+        return panel.at("/fieldConfig/defaults/unit").asText();
     }
 
     @Test

@@ -83,6 +83,7 @@ public final class RequestRecorder {
     /** Counts a command that has blocked. Its duration is not measured, because it depends on other clients. */
     public void blockedDone(RequestContext context) {
         streamDone(context);
+        context.operation().blockedEnded(context.table(), context.kind());
         countKeys(context);
         sample(context, System.nanoTime());
     }

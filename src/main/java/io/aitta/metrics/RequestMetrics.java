@@ -95,7 +95,7 @@ public final class RequestMetrics {
      *
      * @param reads the number of reads in each bucket of {@link Latency}; {@code writes} has the same layout
      */
-    record Totals(long[] reads, long[] writes, long failures) {}
+    record Totals(long[] reads, long[] writes, long failures, long blockedReads, long blockedWrites) {}
 
     /** The totals for each table label; see {@link TableLabels}. */
     Map<String, Totals> totals() {
@@ -109,6 +109,8 @@ public final class RequestMetrics {
         private final LongAdder[] reads = buckets();
         private final LongAdder[] writes = buckets();
         private final LongAdder failures = new LongAdder();
+        private final LongAdder blockedReads = new LongAdder();
+        private final LongAdder blockedWrites = new LongAdder();
 
         private static LongAdder[] buckets() {
             return Stream.generate(LongAdder::new).limit(Latency.CLASSES).toArray(LongAdder[]::new);
@@ -126,7 +128,9 @@ public final class RequestMetrics {
             return new Totals(
                     Stream.of(reads).mapToLong(LongAdder::sum).toArray(),
                     Stream.of(writes).mapToLong(LongAdder::sum).toArray(),
-                    failures.sum());
+                    failures.sum(),
+                    blockedReads.sum(),
+                    blockedWrites.sum());
         }
     }
 
@@ -153,7 +157,7 @@ public final class RequestMetrics {
         /** Counts a stream that has completed. */
         public void streamEnded(Outcome outcome) {
             streams.computeIfAbsent(outcome, is -> Counter.builder("aitta.streams.ended")
-                            .description("Watches and streamed scans that have ended")
+                            .description("Watches, streamed scans and blocked commands that have ended")
                             .tag("operation", name)
                             .tag("outcome", is.label())
                             .register(registry))
@@ -175,10 +179,19 @@ public final class RequestMetrics {
             var meters = metersOf(table);
             meters.timer(outcome).record(nanos, TimeUnit.NANOSECONDS);
             if (actual != Kind.OTHER) {
-                var counts = traffic.get(meters.table);
-                (counts != null ? counts : traffic.computeIfAbsent(meters.table, label -> new Traffic()))
-                        .add(actual, outcome, nanos);
+                trafficOf(meters).add(actual, outcome, nanos);
             }
+        }
+
+        /** Counts a command that has blocked, as a read or a write without a latency. */
+        public void blockedEnded(String table, Kind actual) {
+            var counts = trafficOf(metersOf(table));
+            (actual == Kind.WRITE ? counts.blockedWrites : counts.blockedReads).increment();
+        }
+
+        private Traffic trafficOf(TableMeters meters) {
+            var counts = traffic.get(meters.table);
+            return counts != null ? counts : traffic.computeIfAbsent(meters.table, label -> new Traffic());
         }
 
         /** Counts a request that the table's coordinator has run. It is also counted by {@link #ended}. */

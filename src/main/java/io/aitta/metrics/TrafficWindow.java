@@ -8,7 +8,7 @@ import java.util.Map;
 
 /** The traffic of tables in the last ten seconds, as the difference of running totals. Not thread-safe. */
 public final class TrafficWindow {
-    private static final Totals NOTHING = new Totals(new long[Latency.CLASSES], new long[Latency.CLASSES], 0);
+    private static final Totals NOTHING = new Totals(new long[Latency.CLASSES], new long[Latency.CLASSES], 0, 0, 0);
 
     private final SlidingWindow<Map<String, Totals>> window = new SlidingWindow<>();
 
@@ -28,7 +28,10 @@ public final class TrafficWindow {
                 .addAllReads(Collections.nCopies(Latency.CLASSES, 0L))
                 .addAllWrites(Collections.nCopies(Latency.CLASSES, 0L));
         for (TableTraffic table : traffic().values()) {
-            total.setWindowNanos(table.getWindowNanos()).setFailures(total.getFailures() + table.getFailures());
+            total.setWindowNanos(table.getWindowNanos())
+                    .setFailures(total.getFailures() + table.getFailures())
+                    .setBlockedReads(total.getBlockedReads() + table.getBlockedReads())
+                    .setBlockedWrites(total.getBlockedWrites() + table.getBlockedWrites());
             for (int i = 0; i < Latency.CLASSES; i++) {
                 total.setReads(i, total.getReads(i) + table.getReads(i))
                         .setWrites(i, total.getWrites(i) + table.getWrites(i));
@@ -49,7 +52,9 @@ public final class TrafficWindow {
             // The differences are clamped to 0, because the totals restart if a table is dropped and created again.
             var counted = TableTraffic.newBuilder()
                     .setWindowNanos(window.nanos())
-                    .setFailures(Math.max(0, now.failures() - then.failures()));
+                    .setFailures(Math.max(0, now.failures() - then.failures()))
+                    .setBlockedReads(Math.max(0, now.blockedReads() - then.blockedReads()))
+                    .setBlockedWrites(Math.max(0, now.blockedWrites() - then.blockedWrites()));
             for (int i = 0; i < Latency.CLASSES; i++) {
                 counted.addReads(Math.max(0, now.reads()[i] - then.reads()[i]))
                         .addWrites(Math.max(0, now.writes()[i] - then.writes()[i]));

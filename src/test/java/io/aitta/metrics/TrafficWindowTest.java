@@ -15,7 +15,7 @@ class TrafficWindowTest {
         readsByClass[2] = reads;
         var writesByClass = new long[Latency.CLASSES];
         writesByClass[3] = writes;
-        return new Totals(readsByClass, writesByClass, failures);
+        return new Totals(readsByClass, writesByClass, failures, 0, 0);
     }
 
     private void at(long second, Totals totals) {

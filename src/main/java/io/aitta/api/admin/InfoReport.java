@@ -166,8 +166,8 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Load
         long[] reads = byBucket(counted, TableTraffic::getReadsList);
         long[] writes = byBucket(counted, TableTraffic::getWritesList);
         return Traffic.newBuilder()
-                .setReadsPerSecond(perSecond(counted, table -> sum(table.getReadsList())))
-                .setWritesPerSecond(perSecond(counted, table -> sum(table.getWritesList())))
+                .setReadsPerSecond(perSecond(counted, table -> sum(table.getReadsList()) + table.getBlockedReads()))
+                .setWritesPerSecond(perSecond(counted, table -> sum(table.getWritesList()) + table.getBlockedWrites()))
                 .setFailuresPerSecond(perSecond(counted, TableTraffic::getFailures))
                 .setReadP50Millis(Latency.quantileMillis(reads, 0.5))
                 .setReadP99Millis(Latency.quantileMillis(reads, 0.99))

@@ -169,6 +169,7 @@ final class Pipeline {
         services.statistics().add(Total.TOTAL_COMMANDS_PROCESSED, 1);
         client.beginCommand(request.command);
         RequestContext context = dispatch.context(request);
+        request.context = context;
         boolean isLarge = request.byteCount > SizeLimits.MESSAGE;
         if (isLarge) {
             // RequestReader rejects large requests from unauthenticated clients, so this client has authenticated.

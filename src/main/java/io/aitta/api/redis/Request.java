@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import com.google.common.collect.Lists;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.api.RequestContext;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.redis.cluster.ReplicationView;
@@ -57,6 +58,10 @@ public final class Request extends Arguments {
     /** The callbacks to run when the request's reply is written. */
     List<Runnable> afterReply = List.of();
 
+    /** Null until the command begins, and in a copy. */
+    @Nullable
+    RequestContext context;
+
     private final List<byte[]> arguments;
     /** The routes of the request's table; null until {@link #table()} is first called. */
     private @Nullable TableRoutes table;
@@ -81,6 +86,14 @@ public final class Request extends Arguments {
 
     public boolean isQueued() {
         return isQueued;
+    }
+
+    /** Adds to the bytes and the execution time of a command that scans, and so has no fragments. Thread-safe. */
+    public synchronized void countScan(long replyBytes, long executionNanos) {
+        if (context != null) {
+            context.addBytes(replyBytes);
+            context.addReadExecution(executionNanos);
+        }
     }
 
     /** The same request for another table, or with newer routes. */

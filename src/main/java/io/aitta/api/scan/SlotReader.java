@@ -28,6 +28,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -55,10 +56,22 @@ public final class SlotReader {
     private final PartitionAccess partitions;
     private final Routing routing;
     private final ReadFreshness freshness;
+    private final LongConsumer onExecution;
     private final Map<Integer, Long> indexes = new ConcurrentSkipListMap<>();
     private volatile TableRoutes table;
 
     public SlotReader(PartitionAccess partitions, Routing routing, TableRoutes table, ReadFreshness freshness) {
+        this(partitions, routing, table, freshness, nanos -> {});
+    }
+
+    /** @param onExecution gets the nanoseconds for which a replica has read each page, on any thread */
+    public SlotReader(
+            PartitionAccess partitions,
+            Routing routing,
+            TableRoutes table,
+            ReadFreshness freshness,
+            LongConsumer onExecution) {
+        this.onExecution = onExecution;
         this.partitions = partitions;
         this.routing = routing;
         this.table = table;
@@ -121,6 +134,7 @@ public final class SlotReader {
                 .thenApply(reply -> {
                     if (isServed(reply) && reply instanceof ScanReply.Page page) {
                         indexes.merge(partition, page.index(), Math::max);
+                        onExecution.accept(page.executionNanos());
                         return page;
                     }
                     return null;

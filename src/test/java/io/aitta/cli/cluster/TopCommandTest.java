@@ -6,6 +6,7 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.api.Eventually;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
+import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
 import io.aitta.proto.v1.TopEntry;
@@ -18,6 +19,8 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Known loads on a real node. Each is repeated until it shows, because a report covers only the last ten seconds. */
 @Timeout(120)
@@ -112,6 +115,43 @@ class TopCommandTest extends SingleNodeFixture {
                 assertThat(names(top.getScriptsList())).containsExactlyInAnyOrder(reading, writing);
                 assertThat(top.getScriptsList())
                         .allMatch(script -> script.getExecutionMillisPerSecond() >= 49 * script.getRequestsPerSecond());
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"keys, *", "scan, 0"})
+    void aCommandOnAllKeysIsChargedItsReplyAndItsExecution(String command, String argument) {
+        createTable("all-" + command, 1).set("k".repeat(5_000), "v").await();
+        try (var redis = new RespClient(aitta.redisAddress())) {
+            redis.call("SELECT", "all-" + command);
+
+            eventually(
+                    "all-" + command, TopOrder.TOP_ORDER_TIME, () -> redis.call(command, argument), top -> assertThat(
+                                    top.getCommandsList())
+                            .anySatisfy(entry -> {
+                                assertThat(entry.getName()).isEqualTo("redis_" + command);
+                                assertThat(entry.getBytesPerSecond() / entry.getRequestsPerSecond())
+                                        .isBetween(5_000.0, 5_500.0);
+                                assertThat(entry.getExecutionMillisPerSecond()).isPositive();
+                            }));
+        }
+    }
+
+    @Test
+    void commandsThatHaveBlockedCountAsReadsAndWrites() {
+        createTable("blocked", 1);
+        try (var redis = new RespClient(aitta.redisAddress())) {
+            redis.call("SELECT", "blocked");
+            Eventually.holds(() -> {
+                redis.call("BLPOP", "list", "0.05");
+                redis.call("XREAD", "BLOCK", "50", "STREAMS", "stream", "0");
+                var traffic = aitta.client()
+                        .admin()
+                        .getInfo(GetInfoRequest.newBuilder().setTable("blocked").build())
+                        .getTraffic();
+                assertThat(traffic.getWritesPerSecond()).isPositive();
+                assertThat(traffic.getReadsPerSecond()).isPositive();
             });
         }
     }

@@ -57,6 +57,7 @@ public final class ScanCommands {
 
     private static void collect(Request request, ByteString key, List<ByteString> found) {
         request.client.collected().require(key.size() + KEY_OVERHEAD_BYTES);
+        request.countScan(key.size(), 0);
         found.add(key);
     }
 
@@ -65,7 +66,8 @@ public final class ScanCommands {
                 request.services.node().partitions(),
                 request.services.routing(),
                 request.table(),
-                ReadFreshness.at(level));
+                ReadFreshness.at(level),
+                nanos -> request.countScan(0, nanos));
     }
 
     /**

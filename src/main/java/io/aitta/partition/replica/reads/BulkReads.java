@@ -237,6 +237,7 @@ public final class BulkReads implements BulkReader {
         }
         int maxRows = Math.min(query.maxRows(), MAX_ROWS);
         int maxBytes = Math.min(query.maxBytes(), MAX_BYTES);
+        long begunNanos = replica.nowNanos();
         var page = query.everything()
                 ? view.everything(query.selection(), query.after(), maxRows, maxBytes)
                 : view.scan(
@@ -254,7 +255,8 @@ public final class BulkReads implements BulkReader {
                 applied.getAppliedIndex(),
                 applied.getAppliedTerm(),
                 applied.getTimestampMillis(),
-                SlotRanges.of(applied));
+                SlotRanges.of(applied),
+                replica.nowNanos() - begunNanos);
     }
 
     /** A scan of a whole table reads each block once, and must not displace clients' data from the cache. */

@@ -138,6 +138,7 @@ final class ResponseCodec {
         var result = Result.newBuilder();
         if (reply instanceof ScanReply.Page page) {
             return result.setRows(encode(page.rows()).setSnapshot(page.snapshot()))
+                    .setExecutionNanos(page.executionNanos())
                     .setIndex(page.index())
                     .setTerm(page.term())
                     .setTimestampMillis(page.timestampMillis())
@@ -185,7 +186,8 @@ final class ResponseCodec {
                         index,
                         result.getTerm(),
                         result.getTimestampMillis(),
-                        slots);
+                        slots,
+                        result.getExecutionNanos());
             case CHANGES ->
                 new ChangesReply.Page(
                         decode(result.getChanges()),

@@ -516,10 +516,27 @@ public interface PartitionAccess {
          * @param timestampMillis the timestamp that the primary gave the newest write in the snapshot, in Unix
          *     milliseconds
          * @param slots the slots that the partition owns in the snapshot
+         * @param executionNanos for how long the replica has read the page; 0 if unknown
          */
         record Page(
-                ReplicaStore.Page rows, String snapshot, long index, long term, long timestampMillis, SlotRange slots)
-                implements ScanReply {}
+                ReplicaStore.Page rows,
+                String snapshot,
+                long index,
+                long term,
+                long timestampMillis,
+                SlotRange slots,
+                long executionNanos)
+                implements ScanReply {
+            public Page(
+                    ReplicaStore.Page rows,
+                    String snapshot,
+                    long index,
+                    long term,
+                    long timestampMillis,
+                    SlotRange slots) {
+                this(rows, snapshot, index, term, timestampMillis, slots, 0);
+            }
+        }
     }
 
     /**

@@ -141,7 +141,7 @@ class RequestTransportTest {
                         utf8("h"), ByteString.EMPTY, new Value(B, 3, Long.MAX_VALUE, 4, ValueType.VALUE_TYPE_HASH)));
         for (BulkReply reply : List.of(
                 rejection,
-                new ScanReply.Page(new ReplicaStore.Page(rows, utf8("")), "n2/7", 6, 7, 8, new SlotRange(64, 127)),
+                new ScanReply.Page(new ReplicaStore.Page(rows, utf8("")), "n2/7", 6, 7, 8, new SlotRange(64, 127), 9),
                 new ScanReply.Page(new ReplicaStore.Page(List.of(), null), "", 6, 7, 8, SlotRange.ALL),
                 new ChangesReply.Page(new ChangeLog.Changes(List.of(changed), 5), 6, 7, 8, new SlotRange(64, 127)),
                 new ChangesReply.RetainedRange(0, 2, SlotRange.ALL),

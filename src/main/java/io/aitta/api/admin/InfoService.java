@@ -63,38 +63,41 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                 .setHistory(request.getHistory())
                 .build();
         // Ask every node, because only the primary knows the lag of its secondaries.
-        return live.ofNodes(ids(nodes("")), query, wanted, call.deadlineNanos()).thenApply(reports -> {
-            var loads = new HashMap<NodeId, LoadReport>();
-            ids(nodes).forEach(node -> reports.node(node).ifPresent(own -> loads.put(node, own.getLoad())));
-            var reported = Maps.filterKeys(reports.nodes(), loads::containsKey);
-            var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), loads);
-            var response = GetInfoResponse.newBuilder()
-                    .setEpoch(topology.epoch().value())
-                    .setClusterVersion(topology.knownClusterVersion())
-                    .setWallTimeMillis(System.currentTimeMillis())
-                    .setTraffic(report.traffic());
-            topology.lastBackup().ifPresent(response::setLastBackup);
-            MinorityView.of(
-                            topology,
-                            node -> reports.node(node).isPresent()
-                                    || live.health().hasHungDisk(node))
-                    .ifPresent(minority -> response.setMinorityWarning(minority.warning()));
-            messages.current().getTablesList().stream()
-                    .filter(table ->
-                            request.getTable().isEmpty() || request.getTable().equals(table.getName()))
-                    .forEach(table -> {
-                        var status = response.addTablesBuilder().mergeFrom(report.table(table));
-                        if (table.hasCoordinator()) {
-                            status.setCrossPartition(
-                                    CrossPartitionReports.combined(table.getName(), reported.values()));
-                        }
-                    });
-            nodes.forEach(node -> response.addNodes(report.node(node)));
-            if (request.getHistory()) {
-                response.addAllHistory(InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
-            }
-            return response.build();
-        });
+        return live.ofNodesWithLags(ids(nodes("")), query, wanted, call.deadlineNanos())
+                .thenApply(reports -> {
+                    var loads = new HashMap<NodeId, LoadReport>();
+                    ids(nodes).forEach(node -> reports.node(node).ifPresent(own -> loads.put(node, own.getLoad())));
+                    var reported = Maps.filterKeys(reports.nodes(), loads::containsKey);
+                    var report =
+                            new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), loads);
+                    var response = GetInfoResponse.newBuilder()
+                            .setEpoch(topology.epoch().value())
+                            .setClusterVersion(topology.knownClusterVersion())
+                            .setWallTimeMillis(System.currentTimeMillis())
+                            .setTraffic(report.traffic());
+                    topology.lastBackup().ifPresent(response::setLastBackup);
+                    MinorityView.of(
+                                    topology,
+                                    node -> reports.node(node).isPresent()
+                                            || live.health().hasHungDisk(node))
+                            .ifPresent(minority -> response.setMinorityWarning(minority.warning()));
+                    messages.current().getTablesList().stream()
+                            .filter(table -> request.getTable().isEmpty()
+                                    || request.getTable().equals(table.getName()))
+                            .forEach(table -> {
+                                var status = response.addTablesBuilder().mergeFrom(report.table(table));
+                                if (table.hasCoordinator()) {
+                                    status.setCrossPartition(
+                                            CrossPartitionReports.combined(table.getName(), reported.values()));
+                                }
+                            });
+                    nodes.forEach(node -> response.addNodes(report.node(node)));
+                    if (request.getHistory()) {
+                        response.addAllHistory(
+                                InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
+                    }
+                    return response.build();
+                });
     }
 
     /**

@@ -91,6 +91,12 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
     CompletionStage<Reports> ofGroups(
             Collection<NodeId> nodes, Collection<PartitionInfo> partitions, long deadlineNanos) {
         var held = byNode(partitions);
+        return statuses(nodes, held, NodeQuery.getDefaultInstance(), deadlineNanos)
+                .thenCombine(groups(nodes, held, deadlineNanos), this::reports);
+    }
+
+    private CompletionStage<Map<PartitionId, PartitionReport>> groups(
+            Collection<NodeId> nodes, Multimap<NodeId, PartitionId> held, long deadlineNanos) {
         var groups = new ConcurrentHashMap<PartitionId, PartitionReport>();
         var newer = BinaryOperator.maxBy(Comparator.comparing(PartitionReport::term));
         var asked = present(nodes).stream()
@@ -98,8 +104,21 @@ record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
                         .thenAccept(led -> led.forEach(group -> groups.merge(group.partition(), group, newer)))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new);
-        return statuses(nodes, held, NodeQuery.getDefaultInstance(), deadlineNanos)
-                .thenCombine(CompletableFuture.allOf(asked), (reported, all) -> reports(reported, groups));
+        return CompletableFuture.allOf(asked).thenApply(all -> groups);
+    }
+
+    /**
+     * Like {@link #ofNodes}, and also asks for the groups that have a replica on a node that is not up, because only
+     * the primary knows the lag of such a replica.
+     */
+    CompletionStage<Reports> ofNodesWithLags(
+            Collection<NodeId> nodes, NodeQuery query, Collection<PartitionInfo> partitions, long deadlineNanos) {
+        var up = Set.copyOf(health.up());
+        var degraded = byNode(partitions.stream()
+                .filter(partition -> partition.replicas().stream().anyMatch(replica -> !up.contains(replica.node())))
+                .toList());
+        return statuses(nodes, byNode(partitions), query, deadlineNanos)
+                .thenCombine(groups(degraded.keySet(), degraded, deadlineNanos), this::reports);
     }
 
     /**

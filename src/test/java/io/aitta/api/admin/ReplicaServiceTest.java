@@ -21,6 +21,7 @@ import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.MigrateRequest;
@@ -52,6 +53,7 @@ import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.reconciler.PartitionReport;
 import io.aitta.topology.rules.AdminRequests;
 import io.aitta.topology.rules.Topologies;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -121,6 +123,11 @@ class ReplicaServiceTest {
         assertThat(describe().getPartition().getReplicasList())
                 .extracting(replica -> replica.getState().getLag())
                 .containsExactly(0L, 40L, 0L);
+
+        nodes.with("n002", NodeState.DOWN);
+        var info = new InfoService(view, new TopologyMessageCache(view, nodes), live, Duration.ZERO);
+        var request = GetInfoRequest.newBuilder().setTable("users").build();
+        assertThat(done(info.getInfo(request, soon())).getTables(0).getMaxLag()).isEqualTo(40);
     }
 
     @Test

@@ -95,7 +95,8 @@ record InfoService(
                         response.addAllHistory(
                                 InfoReport.history(Maps.transformValues(reported, NodeReport::getHistoryList)));
                     }
-response.addAllEvents(EventLog.combined(reports.nodes().values().stream().flatMap(own -> own.getEventsList().stream())));
+                    response.addAllEvents(EventLog.combined(
+                            reports.nodes().values().stream().flatMap(own -> own.getEventsList().stream())));
                     return response.build();
                 });
     }

@@ -1,15 +1,15 @@
 package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
-import io.aitta.proto.v1.ErrorReason;
-import java.util.function.Supplier;
 import io.aitta.config.LiveSettings;
 import io.aitta.config.Settings;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.security.Quota;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
  * Keeps the loads through this node within {@code aitta.replica.load-bandwidth}, by delaying the responses to their runs. A
@@ -56,7 +56,8 @@ final class LoadPacer {
         }
         long maxMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime()) / 10 * 9;
         if (quota.waitMillis() > maxMillis) {
-            throw ApiException.of(ErrorReason.OVERLOADED, "loads have used up aitta.replica.load-bandwidth; try again later")
+            throw ApiException.of(
+                            ErrorReason.OVERLOADED, "loads have used up aitta.replica.load-bandwidth; try again later")
                     .withRetryMillis(RETRY_MILLIS);
         }
         quota.take(bytes);

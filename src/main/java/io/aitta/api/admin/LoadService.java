@@ -127,13 +127,21 @@ record LoadService(
         // The run is compressed, and has about the target size before that, unless it is the last one.
         int sentBytes = request.getRun().size();
         int bytes = request.getIsLast() || sentBytes == 0 ? sentBytes : Math.max(sentBytes, RowRun.TARGET_BYTES);
-        return pacer.pace(bytes, call.deadlineNanos(), () -> unlessDiskIsFull(request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos()))));
+        return pacer.pace(
+                bytes,
+                call.deadlineNanos(),
+                () -> unlessDiskIsFull(
+                        request.getTable(), serve(loads -> loads.append(request, call.deadlineNanos()))));
     }
 
     @Override
     public CompletionStage<LoadProgress> copyRuns(LoadRequest request) {
         var sizes = pacer.isLimited() ? new TableLoads.Sizes(RowRun.TARGET_BYTES, 1) : TableLoads.Sizes.DEFAULT;
-        return pacer.pace(RowRun.TARGET_BYTES, call.deadlineNanos(), () -> unlessDiskIsFull(request.getTable(), serve(sizes, loads -> loads.copy(request, call.deadlineNanos()))));
+        return pacer.pace(
+                RowRun.TARGET_BYTES,
+                call.deadlineNanos(),
+                () -> unlessDiskIsFull(
+                        request.getTable(), serve(sizes, loads -> loads.copy(request, call.deadlineNanos()))));
     }
 
     /** A replica whose disk has run out fails, and cannot say why. The caller must cancel the load instead of retrying. */

@@ -134,7 +134,7 @@ class ScriptsTest {
             var others = Stream.of(Path.of("aitta"), Path.of(".ci", "run"), Path.of(".ci", "coverage"));
             var files = Stream.of(deployed, tools, others).flatMap(paths -> paths);
             for (Path file : files.filter(Files::isRegularFile).toList()) {
-                if (Files.readString(file).startsWith("#!")) {
+                if (Files.readString(file).lines().findFirst().orElse("").matches("#!.*sh")) {
                     scripts.add(file);
                 }
             }

@@ -385,7 +385,25 @@
             </binaryMavenPlugin>
           </binaryMavenPlugins>
         </configuration>
-        <executions><execution><goals><goal>generate</goal></goals></execution></executions>
+        <executions>
+          <execution><goals><goal>generate</goal></goals></execution>
+          <execution>
+            <!--
+              The comments of the API, for ApiReferenceTest. This is a separate execution because the plugin is not
+              incremental if it writes descriptors, and all Java code would be generated and compiled again.
+            -->
+            <id>api-comments</id>
+            <phase>generate-test-resources</phase>
+            <goals><goal>generate</goal></goals>
+            <configuration>
+              <javaEnabled>false</javaEnabled>
+              <binaryMavenPlugins combine.self="override"/>
+              <registerAsCompilationRoot>false</registerAsCompilationRoot>
+              <outputDescriptorFile>${project.build.directory}/api-comments.binpb</outputDescriptorFile>
+              <outputDescriptorIncludeSourceInfo>true</outputDescriptorIncludeSourceInfo>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

@@ -50,7 +50,7 @@ final class ProtoComments {
         }
         return comments.stream()
                 .filter(comment -> comment.contains(RULE))
-                .map(comment -> comment.replaceAll(" -{4,}\n(?=.)", ".")
+                .map(comment -> comment.replaceAll("(?<=\\S) -{4,}\\s+(?=\\S)", ". ")
                         .replaceAll("-{4,}", "")
                         .replaceAll("\\s+", " ")
                         .strip())

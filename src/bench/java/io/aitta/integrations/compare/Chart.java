@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import com.google.common.collect.Maps;
 import io.aitta.integrations.compare.ApplicationMeasurement.Application;
 import io.aitta.integrations.compare.LargeMeasurement.Load;
 import io.aitta.integrations.compare.LatencyMeasurement.AtRate;
@@ -228,7 +229,9 @@ final class Chart {
         text("title", MARGIN, y, "Latency at a steady rate");
         y += 20;
         text("note", MARGIN, y, "Shorter is better. Latencies are in ms. Each group of bars has its own scale.");
-        report.groups().forEach((group, results) -> {
+        report.groups().forEach((group, all) -> {
+            // A bar has no room for the warning that a system can lose writes.
+            var results = Maps.filterKeys(all, system -> system.isDurable);
             y += 30;
             text("strong", MARGIN, y, group.title());
             y += 8;
@@ -253,7 +256,7 @@ final class Chart {
 
     private void latencyRow(
             LatencyReport report,
-            Map<Contender, AtRate> results,
+            Map<LatencySystem, AtRate> results,
             String request,
             Function<AtRate, Percentiles> latency,
             Figure<AtRate> cost,
@@ -268,13 +271,15 @@ final class Chart {
         columns.put(costTitle, cost);
         add("<line class='grid' x1='%d' y1='%d' x2='%d' y2='%d'/>", MARGIN, y, WIDTH - MARGIN, y);
         y += 16;
+        var byContender = new LinkedHashMap<Contender, AtRate>();
+        results.forEach((system, result) -> byContender.put(system.contender, result));
         int left = LATENCY_LEFT;
         for (var column : columns.entrySet()) {
             text("note", left, y, column.getKey());
-            bars(List.copyOf(results.keySet()), results, column.getValue(), left, LONGEST_BAR / 2);
+            bars(List.copyOf(byContender.keySet()), byContender, column.getValue(), left, LONGEST_BAR / 2);
             left += LATENCY_PITCH;
         }
-        for (Contender system : results.keySet()) {
+        for (LatencySystem system : results.keySet()) {
             y += BAR_PITCH;
             text(
                     "rate",

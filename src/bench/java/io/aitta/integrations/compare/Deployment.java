@@ -1,10 +1,13 @@
 package io.aitta.integrations.compare;
 
 import com.google.common.io.Closer;
+import io.aitta.Await;
 import io.aitta.bench.BenchStore;
 import io.aitta.cli.node.NodePlan;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DescribePartitionRequest;
+import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -94,6 +97,31 @@ record Deployment(String name, String settings, Stores stores) {
                 }
             };
         });
+    }
+
+    /** Returns the Redis port of the primary, as soon as the default table has all its replicas. */
+    static int startAitta(Servers servers, Path launcher, String javaOptions) throws IOException {
+        int port = servers.startAitta(launcher, Path.of(System.getProperty("java.home")), javaOptions);
+        try (var client = AittaClient.builder()
+                .endpoints(NodePlan.HOST + ":" + port)
+                .deadline(Trial.TIMEOUT)
+                .build()) {
+            var request =
+                    DescribePartitionRequest.newBuilder().setTable("default").build();
+            Await.until("each node has a replica", () -> {
+                try {
+                    var described = client.admin().describePartition(request);
+                    return !described.hasMigration() && described.getPartition().getReplicasCount() == servers.nodes();
+                } catch (StatusRuntimeException notCreatedYet) {
+                    return false;
+                }
+            });
+        }
+        return servers.aittaPrimaryRedisPort();
+    }
+
+    static String nameOfAitta(Path launcher) throws IOException {
+        return "Aitta " + version(launcher.toAbsolutePath().toString());
     }
 
     static String settingsOfRedis(Servers servers) {

@@ -3,14 +3,11 @@ package io.aitta.integrations.compare;
 import com.google.common.io.Closer;
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.node.NodePlan;
 import io.aitta.cli.text.Durations;
-import io.aitta.client.AittaClient;
 import io.aitta.integrations.compare.Contender.Product;
 import io.aitta.integrations.compare.LatencyMeasurement.AtRate;
-import io.aitta.proto.v1.DescribePartitionRequest;
-import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,8 +15,8 @@ import java.time.Duration;
 import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.EnumMap;
-import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -39,28 +36,35 @@ import picocli.CommandLine.Option;
             "Measures the tail latency, CPU time and memory of Aitta, Redis, Kvrocks and etcd at a steady rate.",
             "An open loop reads and writes random keys at random times. Each system is loaded once, and measured three times for "
                     + "--duration. Aitta has its default settings, unless AITTA_JAVA_OPTS is set, and is warmed up for three times "
-                    + "--warm-up. Needs Linux, and takes up to 15 minutes.%n"
+                    + "--warm-up. Redis is also measured with appendfsync everysec. Needs Linux, and takes "
+                    + "about 18 minutes, or 10 with --slow-disk.%n"
         },
         footer = "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option.")
 final class LatencyCompare implements Callable<Integer> {
-    /** The JIT compiler counts calls, not time. So three nodes are warmed up at this multiple of their low rate. */
+    /** The JIT compiler counts calls, not time. So three nodes are warmed up at this multiple of their low rate, up to the rate of one node. */
     static final int WARM_UP_SPEED = 4;
 
     static final int MAX_RATE = 1_000_000;
+
+    @Option(
+            names = "--slow-disk",
+            description =
+                    "Simulate a slower disk: add 1 ms to every fsync of every server. This has its own table in docs/, "
+                            + "omits etcd, and needs the C compiler cc. A system fails if the delay has not affected it.")
+    private boolean isDiskSlow;
 
     @Option(
             names = "--only",
             paramLabel = "SYSTEM",
             split = ",",
             description = "Measure these, and keep the saved results of the others: ${COMPLETION-CANDIDATES}.")
-    private Set<Contender> systems = EnumSet.allOf(Contender.class);
+    private Set<LatencySystem> systems;
 
     @Option(
             names = "--keys",
             paramLabel = "N",
-            defaultValue = "2000000",
-            description = "The number of keys (default: ${DEFAULT-VALUE}).")
-    private int keys;
+            description = "The number of keys (default: 2000000, or 100000 with --slow-disk).")
+    private Integer keys;
 
     @Option(
             names = "--etcd-keys",
@@ -72,17 +76,16 @@ final class LatencyCompare implements Callable<Integer> {
     @Option(
             names = "--rate",
             paramLabel = "N",
-            defaultValue = "5000",
-            description = "Requests a second for one node of Aitta, Redis and Kvrocks (default: ${DEFAULT-VALUE}).")
-    private int rate;
+            description =
+                    "Requests a second for one node of Aitta, Redis and Kvrocks (default: 5000, or 2000 with --slow-disk).")
+    private Integer rate;
 
     @Option(
             names = "--low-rate",
             paramLabel = "N",
-            defaultValue = "500",
             description =
-                    "Requests a second for three nodes, and for one node of etcd and of Aitta (default: ${DEFAULT-VALUE}).")
-    private int lowRate;
+                    "Requests a second for three nodes, and for one node of etcd and of Aitta (default: 500, or 2000 with --slow-disk).")
+    private Integer lowRate;
 
     @Mixin
     private WanOptions options;
@@ -90,12 +93,24 @@ final class LatencyCompare implements Callable<Integer> {
     /** A running system that has all its keys. */
     private record Loaded(String name, String settings, int keys, OpenLoop.Target target) {}
 
-    @Override
-    public Integer call() throws IOException {
+    /** With the slow disk, all systems get one rate, so that three nodes of Aitta can be compared with one of Redis. */
+    private void completeOptions() {
+        keys = Objects.requireNonNullElse(keys, isDiskSlow ? 100_000 : 2_000_000);
+        rate = Objects.requireNonNullElse(rate, isDiskSlow ? 2_000 : 5_000);
+        lowRate = Objects.requireNonNullElse(lowRate, isDiskSlow ? 2_000 : 500);
+        systems = Objects.requireNonNullElse(systems, LatencySystem.all(isDiskSlow));
         Numbers.checkWithin("--keys", keys, 1, Integer.MAX_VALUE);
         Numbers.checkWithin("--etcd-keys", etcdKeys, 1, Integer.MAX_VALUE);
         Numbers.checkWithin("--rate", rate, 1, MAX_RATE);
         Numbers.checkWithin("--low-rate", lowRate, 1, MAX_RATE);
+        if (!LatencySystem.all(isDiskSlow).containsAll(systems)) {
+            throw CommandException.badInput("--slow-disk cannot delay the fsyncs of etcd; remove it from --only");
+        }
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        completeOptions();
         var conditions = List.of(
                 Report.format(
                         "All nodes and the load generator on one machine. %d-byte values, half of the requests write, %d runs of %s. %s.",
@@ -105,11 +120,11 @@ final class LatencyCompare implements Callable<Integer> {
                         LocalDate.now()),
                 Machine.describe(Files.createDirectories(options.output)));
         // Otherwise an earlier run's result would stand in for a system that fails.
-        for (Contender system : systems) {
+        for (LatencySystem system : systems) {
             Files.deleteIfExists(resultOf(system));
         }
         boolean hasFailed = false;
-        for (Contender system : systems) {
+        for (LatencySystem system : systems) {
             try {
                 Measurement.JSON.writeValue(resultOf(system).toFile(), measure(system, conditions));
             } catch (IOException | RuntimeException | AssertionError e) {
@@ -117,39 +132,47 @@ final class LatencyCompare implements Callable<Integer> {
                 hasFailed = true;
             }
         }
-        report();
+        report(!hasFailed);
         return hasFailed ? 1 : 0;
     }
 
-    private LatencyMeasurement measure(Contender system, List<String> conditions) throws IOException {
-        try (var servers = options.servers(system.nodes, "latency-" + system);
+    private LatencyMeasurement measure(LatencySystem system, List<String> conditions) throws IOException {
+        try (var servers = options.servers(system.contender.nodes, fileName() + "-" + system);
                 var clients = Closer.create()) {
             System.err.println(system + ": loading ...");
-            Loaded loaded = load(system.product, servers, clients);
+            Optional<SlowDisk> disk = isDiskSlow ? Optional.of(SlowDisk.install(servers)) : Optional.empty();
+            Loaded loaded = system.isDurable
+                    ? load(system.contender.product, servers, clients)
+                    : loadRedisWithEverysec(servers, clients);
             List<Integer> rates = ratesOf(system);
             System.err.println(system + ": warming up ...");
             servers.usage().settle(options.duration);
             // Only a JVM needs long. With the other systems, it is the load generator that warms up.
-            Duration warmUp =
-                    system.product == Product.AITTA ? options.warmUp.multipliedBy(3) : options.warmUp.dividedBy(10);
-            int warmUpRate = system == Contender.AITTA_3 ? WARM_UP_SPEED * lowRate : rates.get(0);
+            Duration warmUp = system.contender.product == Product.AITTA
+                    ? options.warmUp.multipliedBy(3)
+                    : options.warmUp.dividedBy(10);
+            int warmUpRate = system == LatencySystem.AITTA_3
+                    ? Math.min(WARM_UP_SPEED * lowRate, Math.max(rate, lowRate))
+                    : rates.get(0);
             OpenLoop.during(loaded.target, warmUpRate, loaded.keys, () -> Await.pass(warmUp));
             var results = rates.stream()
-                    .map(perSecond -> measure(system, servers, loaded, perSecond))
+                    .map(perSecond -> measure(system, servers, disk, loaded, perSecond))
                     .toList();
             return new LatencyMeasurement(loaded.name, loaded.settings, conditions, loaded.keys, results);
         }
     }
 
-    private List<Integer> ratesOf(Contender system) {
-        return switch (system) {
+    private List<Integer> ratesOf(LatencySystem system) {
+        return switch (system.contender) {
             case AITTA_1 -> Stream.of(rate, lowRate).distinct().toList();
             case REDIS_1, KVROCKS_1 -> List.of(rate);
             default -> List.of(lowRate);
         };
     }
 
-    private AtRate measure(Contender system, Servers servers, Loaded loaded, int perSecond) {
+    private AtRate measure(
+            LatencySystem system, Servers servers, Optional<SlowDisk> disk, Loaded loaded, int perSecond) {
+        var delayedBefore = disk.map(SlowDisk::delayedCalls);
         var all = new OpenLoop.Latencies();
         var readTails = new ArrayList<Double>();
         long cpuNanos = 0;
@@ -169,6 +192,13 @@ final class LatencyCompare implements Callable<Integer> {
                     perSecond,
                     reads.text(),
                     Percentiles.of(latencies.writes()).text());
+        }
+        if (disk.isPresent()) {
+            SlowDisk.checkEveryNodeWasDelayed(
+                    delayedBefore.orElseThrow(), disk.get().delayedCalls());
+            if (system.isDurable) {
+                SlowDisk.checkEveryWriteWasDelayed(all.writes().getMinValue());
+            }
         }
         return new AtRate(
                 perSecond,
@@ -202,37 +232,28 @@ final class LatencyCompare implements Callable<Integer> {
                         "etcd " + Deployment.version("etcd"), "defaults; unary gRPC calls", count, targetOf(etcd));
             }
             case AITTA -> {
-                String name = "Aitta "
-                        + Deployment.version(options.launcher.toAbsolutePath().toString());
                 String javaOptions = TableCluster.javaOptions("");
-                int port = startAitta(servers, javaOptions);
+                int port = Deployment.startAitta(servers, options.launcher, javaOptions);
                 SteadyData.load(port, keys);
                 // The balancer may have moved the primary meanwhile.
                 var target = clients.register(new RedisTarget(servers.aittaPrimaryRedisPort(), false));
-                yield new Loaded(name, Deployment.settingsOfAitta(javaOptions), keys, target);
+                yield new Loaded(
+                        Deployment.nameOfAitta(options.launcher),
+                        Deployment.settingsOfAitta(javaOptions),
+                        keys,
+                        target);
             }
         };
     }
 
-    /** Returns the Redis port of the primary, as soon as the default table has all its replicas. */
-    private int startAitta(Servers servers, String javaOptions) throws IOException {
-        int port = servers.startAitta(options.launcher, Path.of(System.getProperty("java.home")), javaOptions);
-        try (var client = AittaClient.builder()
-                .endpoints(NodePlan.HOST + ":" + port)
-                .deadline(Trial.TIMEOUT)
-                .build()) {
-            var request =
-                    DescribePartitionRequest.newBuilder().setTable("default").build();
-            Await.until("each node has a replica", () -> {
-                try {
-                    var described = client.admin().describePartition(request);
-                    return !described.hasMigration() && described.getPartition().getReplicasCount() == servers.nodes();
-                } catch (StatusRuntimeException notCreatedYet) {
-                    return false;
-                }
-            });
-        }
-        return servers.aittaPrimaryRedisPort();
+    private Loaded loadRedisWithEverysec(Servers servers, Closer clients) throws IOException {
+        int port = servers.startRedis(List.of("appendonly yes", "appendfsync everysec"));
+        return new Loaded(
+                "Redis " + Deployment.version("redis-server") + " (everysec)",
+                "`appendfsync everysec`; **does not wait for an fsync"
+                        + (servers.nodes() == 1 ? "**" : " or a replica**"),
+                keys,
+                clients.register(load(port, false)));
     }
 
     private RedisTarget load(int port, boolean waitsForReplica) throws IOException {
@@ -262,21 +283,29 @@ final class LatencyCompare implements Callable<Integer> {
         };
     }
 
-    private void report() throws IOException {
-        var measurements = new EnumMap<Contender, LatencyMeasurement>(Contender.class);
-        for (Contender system : Contender.values()) {
+    /** The results reach the docs only if no system has failed. */
+    private void report(boolean hasSucceeded) throws IOException {
+        var measurements = new EnumMap<LatencySystem, LatencyMeasurement>(LatencySystem.class);
+        for (LatencySystem system : LatencySystem.all(isDiskSlow)) {
             if (Files.exists(resultOf(system))) {
                 measurements.put(
                         system, Measurement.JSON.readValue(resultOf(system).toFile(), LatencyMeasurement.class));
             }
         }
-        var report = new LatencyReport(measurements);
+        var report = new LatencyReport(measurements, isDiskSlow);
         String chart = Chart.svg(report);
-        Files.copy(Files.writeString(options.output.resolve("latency.md"), report.markdown()), System.out);
-        Files.writeString(options.output.resolve("latency.svg"), chart);
-        System.err.println("\nwrote latency.md and latency.svg to " + options.output);
-        if (options.updatesDocs) {
-            Path page = Compare.HOME.resolve("docs/reference/performance.md");
+        Files.copy(Files.writeString(options.output.resolve(fileName() + ".md"), report.markdown()), System.out);
+        Files.writeString(options.output.resolve(fileName() + ".svg"), chart);
+        System.err.printf("%nwrote %s.md and %<s.svg to %s%n", fileName(), options.output);
+        if (!options.updatesDocs) {
+            return;
+        }
+        Path page = Compare.HOME.resolve("docs/reference/performance.md");
+        if (!hasSucceeded) {
+            System.err.println("docs/ was not updated, because a system has failed; measure it again with --only");
+        } else if (isDiskSlow) {
+            Files.writeString(page, Report.inserted("latency --slow-disk", report.markdown(), Files.readString(page)));
+        } else {
             String markdown =
                     "![Latency, CPU time and memory at a steady rate](../images/latency.svg)\n\n" + report.markdown();
             Files.writeString(page, Report.inserted("latency", markdown, Files.readString(page)));
@@ -284,7 +313,11 @@ final class LatencyCompare implements Callable<Integer> {
         }
     }
 
-    private Path resultOf(Contender system) {
-        return options.output.resolve("latency-" + system + ".json");
+    private String fileName() {
+        return isDiskSlow ? "latency-slow-disk" : "latency";
+    }
+
+    private Path resultOf(LatencySystem system) {
+        return options.output.resolve(fileName() + "-" + system + ".json");
     }
 }

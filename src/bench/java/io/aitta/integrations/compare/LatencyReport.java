@@ -1,5 +1,6 @@
 package io.aitta.integrations.compare;
 
+import io.aitta.integrations.compare.Contender.Product;
 import io.aitta.integrations.compare.LatencyMeasurement.AtRate;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -7,10 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** The results of {@link LatencyCompare}, as tables. Only systems with the same number of nodes and the same rate share a table. */
-record LatencyReport(Map<Contender, LatencyMeasurement> measurements) {
+record LatencyReport(Map<LatencySystem, LatencyMeasurement> measurements, boolean isDiskSlow) {
     record Group(int nodes, int rate) {
         String title() {
             return Report.format("%s, %,d requests a second", nodes == 1 ? "One node" : "Three nodes", rate);
@@ -18,13 +18,16 @@ record LatencyReport(Map<Contender, LatencyMeasurement> measurements) {
     }
 
     /** In the order in which they are shown, each with Aitta first. */
-    Map<Group, Map<Contender, AtRate>> groups() {
-        var groups = new TreeMap<Group, Map<Contender, AtRate>>(
+    Map<Group, Map<LatencySystem, AtRate>> groups() {
+        var groups = new TreeMap<Group, Map<LatencySystem, AtRate>>(
                 Comparator.comparingInt(Group::nodes).thenComparing(Group::rate, Comparator.reverseOrder()));
-        Comparator<Contender> byProduct = Comparator.comparing(system -> system.product);
+        Comparator<LatencySystem> byProduct = Comparator.<LatencySystem, Product>comparing(
+                        system -> system.contender.product)
+                .thenComparing(Comparator.naturalOrder());
         measurements.forEach((system, measured) -> {
             for (AtRate result : measured.results()) {
-                groups.computeIfAbsent(new Group(system.nodes, result.rate()), group -> new TreeMap<>(byProduct))
+                groups.computeIfAbsent(
+                                new Group(system.contender.nodes, result.rate()), group -> new TreeMap<>(byProduct))
                         .put(system, result);
             }
         });
@@ -38,22 +41,31 @@ record LatencyReport(Map<Contender, LatencyMeasurement> measurements) {
                 .flatMap(measured -> measured.conditions().stream())
                 .distinct()
                 .forEach(notes::add);
-        Report.addList(
-                notes,
-                "Keys: ",
-                measurements.values().stream()
-                        .map(measured -> Report.format("%,d in %s", measured.keys(), measured.name())));
-        notes.add(
-                "Writes are fsynced: with three nodes on two, but in Kvrocks on one. CPU time and memory (PSS) are those of all nodes.");
+        measurements.values().stream()
+                .collect(Collectors.groupingBy(
+                        LatencyMeasurement::keys,
+                        TreeMap::new,
+                        Collectors.mapping(LatencyMeasurement::name, Collectors.toList())))
+                .forEach((keys, names) -> Report.addList(notes, Report.format("%,d keys in ", keys), names.stream()));
         Report.addList(
                 notes,
                 "Failed or not run: ",
-                Stream.of(Contender.values()).filter(system -> !measurements.containsKey(system)));
+                LatencySystem.all(isDiskSlow).stream().filter(system -> !measurements.containsKey(system)));
+        notes.add(
+                "CPU time and memory (PSS) are those of all nodes. Writes are fsynced: with three nodes on two, but in Kvrocks on one.");
         return notes;
     }
 
     String markdown() {
-        var text = new StringBuilder(String.join("\n", notes()));
+        var text = new StringBuilder();
+        if (isDiskSlow) {
+            text.append(Report.format(
+                    "**Simulated disk: %d ms is added to every fsync of every server**, beyond the time below. etcd is left out.\n",
+                    SlowDisk.DELAY.toMillis()));
+        }
+        text.append(String.join("\n", notes()));
+        text.append(
+                "\n**Redis with `everysec` is the exception: it can lose a second or two of acknowledged writes.**");
         text.append("\nLatencies are in ms, over all runs together.\n\n");
         groups().forEach((group, results) -> {
             Report.header(

@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Proxy;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +24,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -187,28 +185,7 @@ final class RecoveryCluster implements AutoCloseable {
     }
 
     private String run(List<String> command) {
-        Path out = servers.scratch("command.out");
-        Path err = servers.scratch("command.err");
-        try {
-            Process process = new ProcessBuilder(command)
-                    .redirectOutput(out.toFile())
-                    .redirectError(err.toFile())
-                    .start();
-            // A command that waits by itself has the same timeout, and should be the one to report it.
-            if (!process.waitFor(timeout.plus(Trial.TIMEOUT).toSeconds(), TimeUnit.SECONDS)) {
-                process.destroyForcibly().waitFor();
-            }
-            if (process.exitValue() != 0) {
-                throw new IllegalStateException(String.join(" ", command) + " has exited with " + process.exitValue()
-                        + ": " + Files.readString(err) + Files.readString(out));
-            }
-            return Files.readString(out);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted", e);
-        }
+        return servers.run(command, timeout);
     }
 
     /** The moves of the table {@code default} to a node, finished ones too. None while the cluster cannot tell. */

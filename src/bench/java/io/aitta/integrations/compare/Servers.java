@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
@@ -127,7 +128,12 @@ final class Servers implements AutoCloseable {
 
     /** Returns the port of the primary. */
     int startRedis() throws IOException {
-        var settings = List.of("save \"\"", "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0");
+        return startRedis(List.of("appendonly yes", "appendfsync always"));
+    }
+
+    int startRedis(List<String> chosenSettings) throws IOException {
+        var settings = new ArrayList<>(chosenSettings);
+        settings.addAll(List.of("save \"\"", "repl-diskless-sync-delay 0"));
         return startWithReplicas(settings, "redis-server");
     }
 
@@ -275,6 +281,32 @@ final class Servers implements AutoCloseable {
                 .start();
         processes.add(started);
         return started;
+    }
+
+    /** Runs a command that is no server, and returns its output. Throws if it fails. */
+    String run(List<String> command, Duration timeout) {
+        Path out = scratch("command.out");
+        Path err = scratch("command.err");
+        try {
+            Process process = new ProcessBuilder(command)
+                    .redirectOutput(out.toFile())
+                    .redirectError(err.toFile())
+                    .start();
+            // A command that waits by itself has the same timeout, and should be the one to report it.
+            if (!process.waitFor(timeout.plus(Trial.TIMEOUT).toSeconds(), TimeUnit.SECONDS)) {
+                process.destroyForcibly().waitFor();
+            }
+            if (process.exitValue() != 0) {
+                throw new IllegalStateException(String.join(" ", command) + " has exited with " + process.exitValue()
+                        + ": " + Files.readString(err) + Files.readString(out));
+            }
+            return Files.readString(out);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted", e);
+        }
     }
 
     /** Sends SIGTERM, and waits until the process has exited. */

@@ -25,8 +25,10 @@ import picocli.CommandLine.Option;
             ApplicationCompare.class,
             LatencyCompare.class,
             RoutineTrial.class,
+            CollectionsCompare.class,
             SearchCompare.class,
             LargeCompare.class,
+            LoadsTrial.class,
             RecoveryTrial.class,
             RestartsTrial.class,
             TransactionsCompare.class,
@@ -46,7 +48,7 @@ import picocli.CommandLine.Option;
             "%nEnvironment:",
             "  COMPARE_SERVERS   where micromamba installs what is missing (default: target/compare-servers)",
             "  AITTA_JAVA_OPTS   the JVM options of Aitta's nodes (default: " + Deployment.JAVA_OPTIONS + ";",
-            "                    none for latency and routine)",
+            "                    none for latency, routine, collections and loads)",
             "%nExit code: 0 on success, 1 if a system failed, 2 for a wrong option."
         })
 public final class Compare implements Callable<Integer> {

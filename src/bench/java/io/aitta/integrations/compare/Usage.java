@@ -19,7 +19,12 @@ record Usage(List<Process> processes) {
     /** Includes the children that have exited, because Redis forks to rewrite its log. */
     Duration cpuTime() {
         return TICK.multipliedBy(
-                directories().mapToLong(process -> ticks(process, 4)).sum());
+                directories().mapToLong(process -> ticks(process, 0, 4)).sum());
+    }
+
+    /** Of the processes that this program has started, and that have exited. */
+    static Duration cpuTimeOfExitedChildren() {
+        return TICK.multipliedBy(ticks(Path.of("/proc/self"), 2, 2));
     }
 
     /** The proportional set size (PSS): resident memory, in which shared pages count once. Excludes the page cache. */
@@ -39,7 +44,7 @@ record Usage(List<Process> processes) {
                 .filter(thread -> hasName(thread, name))
                 .toList();
         return () -> TICK.toNanos()
-                * threads.stream().mapToLong(thread -> ticks(thread, 2)).sum();
+                * threads.stream().mapToLong(thread -> ticks(thread, 0, 2)).sum();
     }
 
     private static boolean hasName(Path thread, String name) {
@@ -64,11 +69,11 @@ record Usage(List<Process> processes) {
         return processes.stream().map(process -> Path.of("/proc/" + process.pid()));
     }
 
-    /** Sums the first of the fields utime, stime, cutime and cstime; see proc_pid_stat(5). */
-    private static long ticks(Path directory, int fields) {
+    /** Sums some of the fields utime, stime, cutime and cstime; see proc_pid_stat(5). */
+    private static long ticks(Path directory, int first, int fields) {
         String stat = read(directory.resolve("stat"));
         return Stream.of(stat.substring(stat.lastIndexOf(')')).split(" "))
-                .skip(12)
+                .skip(12 + first)
                 .limit(fields)
                 .mapToLong(Long::parseLong)
                 .sum();

@@ -53,11 +53,15 @@ public final class Main {
                         "aitta-stop"));
         var started = new CompletableFuture<AittaNode>();
         Runnable stop = () -> signalled.complete(null);
-        Runnable reload = () -> started.thenAccept(node -> node.reload(() -> Settings.load(options)))
-                .exceptionally(failure -> {
-                    log.error("Reloading the configuration failed with an unexpected error", failure);
-                    return null;
-                });
+        Runnable reload = () -> {
+            // A signal's thread has no context class loader, with which the configuration library finds the defaults.
+            Thread.currentThread().setContextClassLoader(Main.class.getClassLoader());
+            started.thenAccept(node -> node.reload(() -> Settings.load(options)))
+                    .exceptionally(failure -> {
+                        log.error("Reloading the configuration failed with an unexpected error", failure);
+                        return null;
+                    });
+        };
         Runnable restoreSignals = onSignals(Map.of("TERM", stop, "INT", stop, "HUP", reload));
         try {
             return run(options, started, signalled);

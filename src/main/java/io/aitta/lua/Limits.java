@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -96,7 +97,11 @@ public final class Limits {
     private int bufferBytes = BUFFER_BYTES;
 
     @GuardedBy("this")
-    private long nanosLeft;
+    private LongSupplier limitNanos = () -> 0;
+
+    /** The time that the running script has used, less its extensions. */
+    @GuardedBy("this")
+    private long usedNanos;
 
     @GuardedBy("this")
     private boolean isTicking;
@@ -147,8 +152,9 @@ public final class Limits {
         return isExpendable;
     }
 
-    synchronized void start(long nanos) {
-        nanosLeft = nanos;
+    synchronized void start(LongSupplier limit) {
+        limitNanos = limit;
+        usedNanos = 0;
         grantedBytes = usedBytes() + INCREMENT_BYTES;
         if (!isTicking) {
             scheduleTick();
@@ -157,7 +163,7 @@ public final class Limits {
     }
 
     synchronized void extendTime(long nanos) {
-        nanosLeft += nanos;
+        usedNanos -= nanos;
     }
 
     /**
@@ -170,6 +176,8 @@ public final class Limits {
     }
 
     synchronized void stop() {
+        // An idle sandbox must not keep the node of its last script reachable.
+        limitNanos = () -> 0;
         threads.clear();
     }
 
@@ -198,10 +206,10 @@ public final class Limits {
         isTicking = false;
         if (!isRunning()) {
             return;
-        } else if (nanosLeft <= 0) {
+        } else if (usedNanos >= limitNanos.getAsLong()) {
             abort(new TimedOut());
         }
-        nanosLeft -= TICK_NANOS;
+        usedNanos += TICK_NANOS;
         scheduleTick();
     }
 

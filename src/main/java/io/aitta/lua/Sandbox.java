@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -103,12 +104,18 @@ public final class Sandbox implements AutoCloseable {
         return functions;
     }
 
+    /** Runs one script with a time limit that does not change. */
+    public <T> T run(long limitNanos, Function<LuaStack, T> work) {
+        return run(() -> limitNanos, work);
+    }
+
     /**
      * Runs one script within the limits. The caller's {@code work} loads and calls the script, and reads its result.
      *
+     * @param limitNanos how long the script may run in all; another thread reads it repeatedly while the script runs
      * @throws RuntimeException {@link Limits.Exceeded}, or whatever else has aborted the script
      */
-    public <T> T run(long limitNanos, Function<LuaStack, T> work) {
+    public <T> T run(LongSupplier limitNanos, Function<LuaStack, T> work) {
         long started = System.nanoTime();
         json.reset();
         long locale = CLocale.enter();

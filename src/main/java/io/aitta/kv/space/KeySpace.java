@@ -27,6 +27,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -416,10 +417,10 @@ public abstract class KeySpace {
     // ---- for scripts, whose commands and duration are not known in advance -------------------------------------
 
     /**
-     * Starts timing a script, and returns how long it may run, in nanoseconds. Call {@link #countScriptTime}
+     * Starts timing a script, and returns how long it may run, in nanoseconds; that follows the setting. Call {@link #countScriptTime}
      * afterwards.
      */
-    public long beginScript() {
+    public LongSupplier beginScript() {
         return rows().beginScript();
     }
 

@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -378,11 +379,18 @@ public final class MeteredRows implements RowReader, RowLayout.Writer {
         }
     }
 
-    /** Returns how long a script may run, in nanoseconds. The caller must call {@link #countScriptTime} afterwards. */
-    long beginScript() {
+    /**
+     * Returns how long a script may run, in nanoseconds. The result follows the setting, and is thread-safe. The caller
+     * must call {@link #countScriptTime} afterwards.
+     */
+    LongSupplier beginScript() {
         checkTime();
         busyNanosBeforeScript = busyNanos;
-        return nanosLeft();
+        var limit = timeLimit;
+        var allowed = allowance;
+        long earned = earnedNanos;
+        long used = usedNanos();
+        return () -> allowed.nanos(limit, earned) - used;
     }
 
     /** Called after each command of a script. Returns how much longer the script may run now, in nanoseconds. */

@@ -24,6 +24,7 @@ import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** A {@link Sandbox} with the {@code redis} library. Engines are pooled, because they keep their scripts compiled. */
@@ -69,7 +70,7 @@ final class ScriptEngine {
      * exception from this method aborts the whole operation.
      */
     static RedisReply run(ScriptCall call, KeySpace keys) {
-        long limitNanos = keys.beginScript();
+        LongSupplier limitNanos = keys.beginScript();
         var engine = Objects.requireNonNullElseGet(takeIdle(), ScriptEngine::new);
         engine.call = call;
         engine.keys = keys;
@@ -87,7 +88,7 @@ final class ScriptEngine {
         }
     }
 
-    private RedisReply runUnlessRerun(long limitNanos) {
+    private RedisReply runUnlessRerun(LongSupplier limitNanos) {
         RedisReply reply;
         try {
             reply = sandbox.run(limitNanos, this::evaluate);

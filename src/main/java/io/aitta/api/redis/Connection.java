@@ -112,6 +112,8 @@ public final class Connection {
     /** Whether {@link #next} waits for the quota of its user. */
     private boolean awaitsQuota;
 
+    private long quotaWaitBegunNanos;
+
     private Connection(
             Channel channel,
             RoundEventLoop loop,
@@ -394,6 +396,9 @@ public final class Connection {
                     return PauseReason.NEEDS_INPUT;
                 }
                 var request = requireNonNull(next);
+                if (awaitsQuota && abandonsQuota()) {
+                    break;
+                }
                 if (awaitsQuota || request.isPreparing()) {
                     return PauseReason.SUSPENDED;
                 }
@@ -445,19 +450,43 @@ public final class Connection {
         }
     }
 
+    /**
+     * Ends the connection with an error, if its client has left or has waited too long for its quota. Otherwise the
+     * connections of a client that times out and reconnects would fill the node, and their commands would run much later.
+     */
+    private boolean abandonsQuota() {
+        boolean isLate = System.nanoTime() - quotaWaitBegunNanos
+                > services.node().deadline().get().toNanos();
+        if (!isLate && !socket.hasInputEnded()) {
+            return false;
+        }
+        next = null;
+        client.isClosing = true;
+        pipeline.addReply(
+                Reply.error("TRYAGAIN " + (isLate ? "the request deadline has passed" : "the connection was closed")
+                        + " while this command waited for the quota of its user. Neither it nor the following commands were run:"
+                        + " connect again, and send less"));
+        return true;
+    }
+
     private void awaitQuota(long millis, Runnable then) {
+        if (!awaitsQuota) {
+            quotaWaitBegunNanos = System.nanoTime();
+        }
         awaitsQuota = true;
         services.fragments()
                 .tasks()
                 .after(
                         Duration.ofMillis(millis),
                         () -> later(() -> {
-                            awaitsQuota = false;
-                            then.run();
+                            if (!client.isClosing) {
+                                then.run();
+                            }
                         }));
     }
 
     private void prepare(Request request) {
+        awaitsQuota = false;
         request.prepared = ScriptCommands.prepare(request);
         if (request.isPreparing()) {
             requireNonNull(request.prepared).whenComplete((handler, failure) -> wake());

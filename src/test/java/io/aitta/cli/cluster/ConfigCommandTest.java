@@ -1,11 +1,14 @@
 package io.aitta.cli.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.Eventually;
 import io.aitta.api.redis.RespClient;
 import io.aitta.cli.Shell;
 import io.aitta.testkit.AittaExtension;
+import java.io.IOException;
+import java.net.Socket;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,6 +46,70 @@ class ConfigCommandTest {
             ok("config reset limits.execution-time");
         }
         assertThat(ok("config show limits.execution-time")).containsPattern("5 s +all +default");
+    }
+
+    @Test
+    void aLowerLimitAbortsARunningScriptThatCallsNoCommand() {
+        ok("config set limits.execution-time 5m");
+        try (var redis = lastNode()) {
+            Eventually.holds(
+                    () -> assertThat(ok("config show limits.execution-time")).containsPattern("5m +all"));
+            redis.send("EVAL", "redis.call('SET', 'k', 1) while true do end", "0");
+            // Until the script is running, the other writes of its partition succeed.
+            Eventually.holds(
+                    () -> assertThat(shell.runLine("--timeout 1s set probe 1").status())
+                            .isNotZero());
+            ok("config set limits.execution-time 200ms");
+            assertThat(redis.reply()).asString().contains("time limit of 200 ms");
+        } finally {
+            ok("config reset limits.execution-time");
+        }
+    }
+
+    @Test
+    void aConnectionThatEndsWhileItWaitsForItsQuotaRunsNoFurtherCommand() throws IOException {
+        whileInDebt(() -> {
+            var address = aitta.nodes().get(2).redisAddress();
+            try (var socket = new Socket(address.getAddress(), address.getPort())) {
+                socket.setSoTimeout(60_000);
+                socket.getOutputStream().write("INCR abandoned\r\nINCR abandoned\r\n".getBytes(UTF_8));
+                socket.shutdownOutput();
+                assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+                        .startsWith("-TRYAGAIN the connection was closed")
+                        .hasLineCount(1);
+            }
+        });
+        assertThat(shell.runLine("get abandoned").status()).isEqualTo(1);
+    }
+
+    @Test
+    void aCommandWaitsForItsQuotaOnlyUntilTheRequestDeadline() throws IOException {
+        ok("config set limits.execution-time 100ms");
+        whileInDebt(() -> {
+            try (var redis = lastNode()) {
+                assertThat(redis.call("INCR", "late")).asString().contains("TRYAGAIN the request deadline has passed");
+                assertThat(redis.isClosed()).isTrue();
+            } finally {
+                ok("config reset limits.execution-time");
+            }
+        });
+        assertThat(shell.runLine("get late").status()).isEqualTo(1);
+    }
+
+    private interface Work {
+        void run() throws IOException;
+    }
+
+    /** Runs the work while the last node lets every command wait for a quarter of an hour. */
+    private void whileInDebt(Work work) throws IOException {
+        ok("config set quota.user.anyone bytes=1KiB");
+        try (var redis = lastNode()) {
+            Eventually.holds(() -> assertThat(ok("config show quota")).containsPattern("bytes=1KiB +all"));
+            assertThat(redis.call("SET", "debt", "x".repeat(1 << 20))).isEqualTo("OK");
+            work.run();
+        } finally {
+            ok("config reset quota.user.anyone");
+        }
     }
 
     @Test

@@ -12,6 +12,8 @@ export const GAP_MILLIS = 12_000;
 
 /** The pointer selects a mark from this distance, in pixels. */
 const MARK_REACH = 6;
+/** The width and height that a mark's shape needs, in pixels. */
+const MARK_SIZE = 11;
 /** A selected sample shows the events this near to it: half a step of the history, and the jitter of the ages. */
 const MARK_MILLIS = 3000;
 
@@ -215,9 +217,12 @@ export class LineChart {
     const events = shown.length === 0 ? [] : this.samples.events.filter((event) => event.at >= this.from);
     this.marked = events.map((event) => ({ ...event, sample: nearest(shown, event.at) }));
     this.marks.replaceChildren(
-      ...this.marked.map(({ name, shape, at }) =>
-        svg('g', { class: `mark ${name}`, transform: `translate(${this.#x(at).toFixed(1)},7)` }, svg('line', { y1: 6, y2: HEIGHT - MARGIN.bottom - 7 }), svg('path', { d: shape })),
-      ),
+      ...this.marked.map(({ name, shape, at }) => {
+        // A load or a move often comes with an election, so a mark goes below those of other kinds that it would cover.
+        const above = new Set(this.marked.filter((other) => other.name < name && Math.abs(this.#x(other.at) - this.#x(at)) < MARK_SIZE).map((other) => other.name));
+        const y = 7 + MARK_SIZE * above.size;
+        return svg('g', { class: `mark ${name}`, transform: `translate(${this.#x(at).toFixed(1)},${y})` }, svg('line', { y1: 6, y2: HEIGHT - MARGIN.bottom - y }), svg('path', { d: shape }));
+      }),
     );
   }
 

@@ -83,7 +83,7 @@ public final class ConfigSection {
 
     /** A duration such as {@code 5 s}. */
     public Duration duration(String key, Duration min, Duration max) {
-        String expected = "a time from " + spell(min) + " to " + spell(max) + ", such as \"" + spell(max) + "\"";
+        String expected = "a time from " + spell(min) + " to " + spell(max) + ", with a unit: ms, s, m, h or d";
         return between(min, max, key, expected, root::getDuration);
     }
 

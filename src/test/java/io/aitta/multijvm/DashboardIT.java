@@ -246,6 +246,22 @@ class DashboardIT {
         page.screenshot(Path.of("target", "marks-" + theme + ".png"));
     }
 
+    @Test
+    void marksOfDifferentKindsDoNotCoverEachOther() throws IOException {
+        var info = json(URI.create(pageOf(cluster.node(1)) + "aitta/v1/info?history=true"));
+        var events = info.putArray("events");
+        for (String kind : List.of("ELECTION", "LOAD")) {
+            events.addObject().put("kind", "CLUSTER_EVENT_KIND_" + kind).put("age_millis", 5_000);
+        }
+        page.respond("/info", new Page.Instead(200, info.toString()));
+        open();
+        page.await("all('#chart-latency .mark').length === 2");
+        assertThat(page.evaluate("one('#chart-latency .mark.election path').getBoundingClientRect().bottom"
+                                + " <= one('#chart-latency .mark.load path').getBoundingClientRect().top")
+                        .asBoolean())
+                .isTrue();
+    }
+
     private static ObjectNode json(URI address) {
         try {
             return (ObjectNode) DevTools.JSON.readTree(address.toURL());

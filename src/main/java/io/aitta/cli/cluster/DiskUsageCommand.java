@@ -140,8 +140,30 @@ final class DiskUsageCommand extends AdminCliCommand {
                         key -> key.getExpiresAtMillis() == 0
                                 ? "never"
                                 : Instant.ofEpochSecond(key.getExpiresAtMillis() / 1000));
-        return summary + "\n\n" + prefixes.of(usage.getPrefixesList()) + "\n" + keys.of(usage.getLargestKeysList())
-                + advice(usage);
+        return summary + "\n\n" + prefixes.of(usage.getPrefixesList()) + unlisted(usage) + "\n"
+                + keys.of(usage.getLargestKeysList()) + advice(usage);
+    }
+
+    /** Says how much data the list of prefixes does not explain, if that is a tenth or more. */
+    private String unlisted(GetDiskUsageResponse usage) {
+        var listed = usage.getPrefixesList().stream()
+                .filter(one -> !one.getPrefix().equals(prefix))
+                .toList();
+        long bytes = usage.getTotal().getBytes()
+                - listed.stream()
+                        .filter(one -> listed.stream().noneMatch(outer -> isInside(one, outer)))
+                        .mapToLong(PrefixUsage::getBytes)
+                        .sum();
+        return listed.isEmpty() || bytes < usage.getTotal().getBytes() / 10
+                ? ""
+                : percent(bytes, usage.getTotal().getBytes())
+                        + " of the data is under none of these prefixes. Its keys are binary, or have small prefixes or none.\n";
+    }
+
+    private static boolean isInside(PrefixUsage inner, PrefixUsage outer) {
+        return !inner.equals(outer)
+                && inner.getTable().equals(outer.getTable())
+                && inner.getPrefix().startsWith(outer.getPrefix());
     }
 
     /** Names the largest prefix that hardly expires. The command lacks --yes, so that pasting it removes nothing. */

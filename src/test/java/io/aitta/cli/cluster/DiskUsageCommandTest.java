@@ -84,6 +84,20 @@ class DiskUsageCommandTest extends SingleNodeFixture {
     }
 
     @Test
+    void dataThatIsUnderNoListedPrefixIsMentioned() {
+        createTable("du-binary", 1);
+        try (var redis = new RespClient(aitta.redisAddress())) {
+            redis.call("SELECT", "du-binary");
+            for (int i = 0; i < 10; i++) {
+                redis.call("SET", "\0\1:" + i, "x".repeat(7_500));
+                redis.call("SET", "user:name:" + i, "x".repeat(2_500));
+            }
+        }
+        Eventually.holds(() -> assertThat(shell.run("-t", "du-binary", "du").out())
+                .contains("\n75 % of the data is under none of these prefixes"));
+    }
+
+    @Test
     void theKeysOfTheTopologyAreLeftOutUnlessTheirTableIsNamed() {
         Eventually.holds(() -> assertThat(
                         shell.run("-t", "_meta", "-o", "json", "du").json().path("largest_keys"))

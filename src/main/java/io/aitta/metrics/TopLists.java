@@ -1,7 +1,5 @@
 package io.aitta.metrics;
 
-import static io.aitta.common.TopEntries.valueOf;
-
 import io.aitta.metrics.RequestSampler.Sample;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
@@ -125,5 +123,14 @@ public final class TopLists {
                         .thenComparing(TopEntry::getName))
                 .limit(limit)
                 .toList();
+    }
+
+    /** The entry's value in the measure by which the lists are sorted. */
+    private static double valueOf(TopEntry entry, TopOrder order) {
+        return switch (order) {
+            case TOP_ORDER_BYTES -> entry.getBytesPerSecond();
+            case TOP_ORDER_TIME -> entry.getExecutionMillisPerSecond();
+            case TOP_ORDER_UNSPECIFIED, TOP_ORDER_REQUESTS, UNRECOGNIZED -> entry.getRequestsPerSecond();
+        };
     }
 }

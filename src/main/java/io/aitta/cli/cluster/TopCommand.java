@@ -7,7 +7,6 @@ import io.aitta.cli.command.Numbers;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
-import io.aitta.common.TopEntries;
 import io.aitta.proto.v1.GetTopRequest;
 import io.aitta.proto.v1.GetTopResponse;
 import io.aitta.proto.v1.TopEntry;
@@ -86,8 +85,8 @@ final class TopCommand extends AdminCliCommand {
         if (total.getRequestsPerSecond() == 0) {
             return "no requests in the last ten seconds\n";
         }
-        double whole = TopEntries.valueOf(total, order);
-        ToDoubleFunction<TopEntry> share = entry -> TopEntries.valueOf(entry, order) / whole;
+        double whole = valueOf(total, order);
+        ToDoubleFunction<TopEntry> share = entry -> valueOf(entry, order) / whole;
         return "about " + rate(total.getRequestsPerSecond()) + " requests, " + bytes(total) + " and "
                 + rate(total.getExecutionMillisPerSecond()) + " ms of execution a second\n"
                 + list("KEY", top.getKeysList(), share)
@@ -119,5 +118,14 @@ final class TopCommand extends AdminCliCommand {
 
     private static String rate(double value) {
         return String.format(Locale.ROOT, value < 10 ? "%.1f" : "%.0f", value);
+    }
+
+    /** The entry's value in the measure by which the lists are sorted. */
+    private static double valueOf(TopEntry entry, TopOrder order) {
+        return switch (order) {
+            case TOP_ORDER_BYTES -> entry.getBytesPerSecond();
+            case TOP_ORDER_TIME -> entry.getExecutionMillisPerSecond();
+            case TOP_ORDER_UNSPECIFIED, TOP_ORDER_REQUESTS, UNRECOGNIZED -> entry.getRequestsPerSecond();
+        };
     }
 }

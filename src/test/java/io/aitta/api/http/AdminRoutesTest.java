@@ -61,10 +61,10 @@ class AdminRoutesTest {
             assertThat(route.method())
                     .as(route.name())
                     .isEqualTo(isRequest ? ApiRoute.Method.GET : ApiRoute.Method.POST);
-            var asked =
-                    List.of("GetSlowLog", "GetTop", "GetDiskUsage", "ListUsers").contains(route.name())
-                            ? HttpGuard.RequiredPermission.READ_AS_ADMIN
-                            : HttpGuard.RequiredPermission.READ;
+            var asked = List.of("GetSlowLog", "GetTop", "GetDiskUsage", "ListUsers", "ListSettings")
+                            .contains(route.name())
+                    ? HttpGuard.RequiredPermission.READ_AS_ADMIN
+                    : HttpGuard.RequiredPermission.READ;
             assertThat(route.need())
                     .as(route.name())
                     .isEqualTo(isRequest ? asked : HttpGuard.RequiredPermission.CHANGE);

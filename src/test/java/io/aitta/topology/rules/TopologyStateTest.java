@@ -344,6 +344,8 @@ class TopologyStateTest {
                                         method.getOptions().getIdempotencyLevel() != IdempotencyLevel.NO_SIDE_EFFECTS)
                                 // A failover replaces the cluster when there is no orchestrator.
                                 .filter(method -> !method.getName().equals("FailOver"))
+                                // It only reads, but has no idempotency level: see admin.proto.
+                                .filter(method -> !method.getName().equals("GetDiskUsage"))
                                 .map(method -> method.getInputType().getName())
                                 .toList());
     }

@@ -10,6 +10,7 @@ import io.aitta.cli.text.Json;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.client.AittaException.Unavailable;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
@@ -117,6 +118,10 @@ final class WaitHealthyCommand extends CliCommand {
                 return Status.pending(found.isEmpty() ? "no node has responded" : found);
             }
             found = CommandException.describe(e);
+            if (e instanceof Unavailable) {
+                // Polling would fail after a minute, but nodes that are starting can take longer.
+                return Status.pending(found);
+            }
             throw e;
         }
         if (problems().isEmpty()) {

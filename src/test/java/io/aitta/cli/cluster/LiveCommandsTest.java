@@ -581,6 +581,15 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
+    @Tag("nightly")
+    @Timeout(300)
+    void waitingForAnUnreachableClusterTakesTheWholeTimeoutEvenAboveAMinute() {
+        var result = new Shell("127.0.0.1:1").run("wait-healthy", "--timeout", "75s");
+        assertThat(result.err()).contains("not healthy within 1m15s: ");
+        assertThat(result.status()).isEqualTo(1);
+    }
+
+    @Test
     void waitingContinuesWhileTheClusterIsUnavailableOrTheNodeIsCutOff() {
         var calls = new AtomicInteger();
         proxy.stub(CheckClusterRequest.class, request -> {

@@ -31,6 +31,29 @@ public record OrchestratorSettings(
         Duration writeTimeout,
         Duration retryAfter,
         Reconciler.Settings reconciler) {
+    /** How often a node repeats its registration until the orchestrator responds. */
+    private static final Duration HELLO_INTERVAL = Duration.ofSeconds(1);
+
+    /** After this wait for more than half of the nodes of a restarted cluster, the nodes that have responded decide. */
+    private static final Duration SETTLE = Duration.ofSeconds(2);
+
+    /** Longer than it takes to detect a killed node. */
+    private static final Duration DUPLICATE_GRACE = Duration.ofSeconds(8);
+
+    /** Further topology changes are rejected with OVERLOADED. */
+    private static final int MAX_QUEUED_CHANGES = 1_000;
+
+    /** After this timeout, the outcome of a write to {@code _meta} is unknown, and the orchestrator reads the table. */
+    private static final Duration META_TIMEOUT = Duration.ofSeconds(3);
+
+    private static final Duration META_RETRY_DELAY = Duration.ofMillis(200);
+
+    /** In the whole cluster. A primary transfer delays its partition's writes by a few milliseconds. */
+    private static final int MAX_CONCURRENT_TRANSFERS = 32;
+
+    /** If a new replica has not caught up after this time, writes are throttled until it has. */
+    private static final Duration SLOW_DOWN_AFTER = Duration.ofSeconds(10);
+
     /** @throws ConfigException with the name of the key, if one is missing or out of range */
     public static OrchestratorSettings from(Config config) {
         var meta = ConfigSection.of(config, "aitta.meta");
@@ -44,22 +67,22 @@ public record OrchestratorSettings(
                 metaReplicas,
                 table.integer("default-partitions", 1, TopologyState.MAX_PARTITIONS),
                 table.integer("default-replicas", 1, TopologyState.MAX_REPLICAS),
-                config.getDuration("aitta.bootstrap.hello-interval"),
-                config.getDuration("aitta.bootstrap.settle"),
-                config.getDuration("aitta.bootstrap.duplicate-grace"),
-                orchestrator.integer("max-queued", 1, 1_000_000),
+                HELLO_INTERVAL,
+                SETTLE,
+                DUPLICATE_GRACE,
+                MAX_QUEUED_CHANGES,
                 config.getDuration("aitta.orchestrator.report-window"),
-                config.getDuration("aitta.orchestrator.write-timeout"),
-                config.getDuration("aitta.orchestrator.retry-after"),
+                META_TIMEOUT,
+                META_RETRY_DELAY,
                 new Reconciler.Settings(
                         orchestrator.integer("max-concurrent-moves", 1, 1_000),
                         orchestrator.integer("max-moves-per-node", 1, 1_000),
-                        orchestrator.integer("max-concurrent-transfers", 1, 1_000),
+                        MAX_CONCURRENT_TRANSFERS,
                         config.getDuration("aitta.orchestrator.repair-after").toNanos(),
                         config.getDuration("aitta.orchestrator.return-primary-after")
                                 .toNanos(),
                         config.getDuration("aitta.orchestrator.target-timeout").toNanos(),
-                        config.getDuration("aitta.orchestrator.slow-down-after").toNanos(),
+                        SLOW_DOWN_AFTER.toNanos(),
                         orchestrator.flag("auto-balance"),
                         splits(config)));
     }

@@ -357,8 +357,6 @@ class OrchestratorClusterTest {
                               }
                             }
                             aitta.bootstrap.expect-nodes = %d
-                            aitta.bootstrap.hello-interval = 200ms
-                            aitta.bootstrap.settle = 500ms
                             """
                                     .formatted(expectNodes))
                     .withFallback(ConfigFactory.parseResources("cluster-in-a-test.conf"))

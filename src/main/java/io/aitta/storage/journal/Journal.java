@@ -109,7 +109,7 @@ public final class Journal implements AutoCloseable {
                     settings.backend() == Backend.POSTGRES ? new PostgresDatabase(settings) : new H2Database(settings);
             var sql = new SqlJournal(faults.apply(database), settings, metrics, corruption);
             opened.register(sql);
-            var readers = new JournalReaders(settings, corruption);
+            var readers = new JournalReaders(corruption);
             opened.register(readers::close);
             List<Path> sqlFiles = database instanceof H2Database ? H2Database.filesIn(settings.directory()) : List.of();
             var journal = new Journal(opened, segments, sql, readers, sqlFiles);

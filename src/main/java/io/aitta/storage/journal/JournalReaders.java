@@ -18,21 +18,21 @@ import org.slf4j.LoggerFactory;
 final class JournalReaders implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JournalReaders.class);
     private static final int CLOSE_SECONDS = 10;
+    private static final int THREADS = 2;
+    private static final int MAX_QUEUED = 10_000;
 
     private final Corruption corruption;
-    private final int maxQueued;
     private final ThreadPoolExecutor threads;
 
-    JournalReaders(JournalSettings settings, Corruption corruption) {
+    JournalReaders(Corruption corruption) {
         this.corruption = corruption;
-        this.maxQueued = settings.maxQueuedReads();
         AtomicInteger count = new AtomicInteger();
         this.threads = new ThreadPoolExecutor(
-                settings.readerThreads(),
-                settings.readerThreads(),
+                THREADS,
+                THREADS,
                 30,
                 TimeUnit.SECONDS,
-                new ArrayBlockingQueue<>(maxQueued),
+                new ArrayBlockingQueue<>(MAX_QUEUED),
                 task -> new Thread(task, "aitta-journal-reader-" + count.incrementAndGet()));
         this.threads.allowCoreThreadTimeOut(true);
     }
@@ -46,9 +46,7 @@ final class JournalReaders implements AutoCloseable {
             threads.execute(() -> complete(future, read));
         } catch (RejectedExecutionException e) {
             future.completeExceptionally(new JournalException(
-                    threads.isShutdown()
-                            ? "the journal is closed"
-                            : "the journal has " + maxQueued + " reads waiting (aitta.journal.max-queued-reads)",
+                    threads.isShutdown() ? "the journal is closed" : "the journal has " + MAX_QUEUED + " reads waiting",
                     e));
         }
         return future;

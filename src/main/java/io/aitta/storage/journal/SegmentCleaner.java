@@ -150,7 +150,7 @@ final class SegmentCleaner {
                 }
             }
         } while (rewrite.next < rewrite.locations.length
-                && bytes < settings.groupBytes()
+                && bytes < SegmentWriter.GROUP_BYTES
                 && System.nanoTime() - until < 0);
         return live;
     }

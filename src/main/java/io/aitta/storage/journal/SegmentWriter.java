@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
  * Futures complete on the committing thread, so their callbacks must not block.
  */
 final class SegmentWriter implements AutoCloseable {
+    /** A group commit takes no further write once it has this size. */
+    static final int GROUP_BYTES = 4 << 20;
+
     private static final Logger LOG = LoggerFactory.getLogger(SegmentWriter.class);
     /**
      * The maximum size of one write. A write of this size still fits in a maximum-size segment when it is added to a
@@ -278,7 +281,7 @@ final class SegmentWriter implements AutoCloseable {
         var binlogs = new HashSet<String>();
         long bytes = 0;
         Write<?> next;
-        while (bytes < settings.groupBytes() && (next = queue.peek()) != null && binlogs.add(next.persistenceId)) {
+        while (bytes < GROUP_BYTES && (next = queue.peek()) != null && binlogs.add(next.persistenceId)) {
             if (queue.remove(next)) {
                 group.add(next);
                 bytes += next.bytes;

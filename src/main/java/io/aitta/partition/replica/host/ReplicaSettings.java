@@ -31,6 +31,22 @@ public record ReplicaSettings(
      */
     private static final int MAX_MESSAGES_IN_FLIGHT = Pipelining.MAX_IN_FLIGHT;
 
+    // RaftConfig explains these values. The timeouts adapt to the latency between nodes, so distant nodes need no
+    // others.
+    private static final Duration ELECTION_STAGGER = Duration.ofMillis(100);
+    private static final Duration ELECTION_RETRY = Duration.ofMillis(300);
+    private static final Duration RETRANSMIT = Duration.ofMillis(200);
+    private static final Duration COMMIT_NOTICE = Duration.ofMillis(20);
+    private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(1);
+    private static final int MAX_UNCOMMITTED_ENTRIES = 64;
+
+    /** More than the 10,000 keys that one request can write in one partition. */
+    private static final int MAX_QUEUED_WRITES = 16_384;
+
+    private static final int MAX_QUEUED_READS = 8_192;
+    private static final int MAX_BATCH_OPERATIONS = 4_096;
+    private static final int MAX_BATCH_BYTES = 512 << 10;
+
     /**
      * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
@@ -44,19 +60,19 @@ public record ReplicaSettings(
                 new RaftConfig(
                         nanos(replication, "lease"),
                         nanos(replication, "clock-drift"),
-                        nanos(replication, "election-stagger"),
-                        nanos(replication, "election-retry"),
-                        nanos(replication, "retransmit"),
-                        nanos(replication, "commit-notice"),
-                        nanos(replication, "transfer-limit"),
+                        ELECTION_STAGGER.toNanos(),
+                        ELECTION_RETRY.toNanos(),
+                        RETRANSMIT.toNanos(),
+                        COMMIT_NOTICE.toNanos(),
+                        TRANSFER_TIMEOUT.toNanos(),
                         SizeLimits.APPEND,
                         MAX_MESSAGES_IN_FLIGHT,
-                        replication.integer("uncommitted-batches", 1, 10_000)),
+                        MAX_UNCOMMITTED_ENTRIES),
                 new ReplicaLimits(
-                        replication.integer("queued-writes", 1, 1_000_000),
-                        replication.integer("queued-reads", 1, 1_000_000),
-                        replication.integer("batch-operations", 1, 100_000),
-                        replication.bytes("batch-bytes", 1, SizeLimits.BATCH),
+                        MAX_QUEUED_WRITES,
+                        MAX_QUEUED_READS,
+                        MAX_BATCH_OPERATIONS,
+                        MAX_BATCH_BYTES,
                         live.executionNanos()),
                 live.follow(now -> RetentionSettings.read(now.section("aitta.replication"))),
                 memory(store, "block-cache", machine.blockCacheBytes()),

@@ -6,7 +6,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.text.DecimalFormatSymbols;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -58,10 +60,29 @@ public final class LuaLibrary {
             // jffi tries only once to load itself, so first prove that libraries can be loaded from here.
             System.load(file.toString());
             System.getProperties().putIfAbsent(JFFI_DIRECTORY, directory.toString());
-            return Library.openLibrary(file.toString(), Library.LAZY | Library.LOCAL);
+            return open(file);
         } finally {
             if (!file.toFile().delete()) {
                 file.toFile().deleteOnExit();
+            }
+        }
+    }
+
+    /**
+     * When jffi loads itself, it formats the name of its library with the default locale. With Arabic digits, for example,
+     * no such library exists. So the locale of the JVM is changed for this moment, but only if it has such digits.
+     */
+    private static Library open(Path file) {
+        var locale = Locale.getDefault(Locale.Category.FORMAT);
+        boolean hasOtherDigits = DecimalFormatSymbols.getInstance(locale).getZeroDigit() != '0';
+        if (hasOtherDigits) {
+            Locale.setDefault(Locale.Category.FORMAT, Locale.ROOT);
+        }
+        try {
+            return Library.openLibrary(file.toString(), Library.LAZY | Library.LOCAL);
+        } finally {
+            if (hasOtherDigits) {
+                Locale.setDefault(Locale.Category.FORMAT, locale);
             }
         }
     }

@@ -1,5 +1,6 @@
 package io.aitta.testkit;
 
+import io.aitta.config.ChildJvmOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -38,7 +39,7 @@ final class ForkedRun implements NodeRun {
         words.addAll(
                 List.of("--stop-with", Long.toString(ProcessHandle.current().pid())));
         try {
-            process = new ProcessBuilder(words)
+            process = new ProcessBuilder(ChildJvmOptions.withOneCollector(words, System.getenv()))
                     .redirectErrorStream(true)
                     .redirectOutput(Redirect.appendTo(logFile.toFile()))
                     .start();

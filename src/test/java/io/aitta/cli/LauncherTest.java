@@ -17,6 +17,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -38,6 +40,8 @@ class LauncherTest {
 
     @BeforeEach
     void makeTree() throws IOException {
+        // The launcher resolves symbolic links, and on macOS the temporary directory is behind one.
+        dir = dir.toRealPath();
         home = Files.createDirectories(dir.resolve("the home"));
         Files.createDirectories(home.resolve("src/main"));
         Files.writeString(home.resolve("src/main/A.java"), "");
@@ -167,12 +171,35 @@ class LauncherTest {
                     AITTA_JAVA_OPTS   | -XX:MaxNewSize=64m         | MaxNewSize=67108864
                     AITTA_JAVA_OPTS   | -XX:NewRatio=3             | UseG1GC=true
                     AITTA_JAVA_OPTS   | -XX:MaxRAM=1g -XX:InitialRAMPercentage=50 | InitialHeapSize=536870912
-                    AITTA_JAVA_OPTS   | -XX:+UseZGC -Xmx256m       | UseTransparentHugePages=false
                     AITTA_JAVA_OPTS   | -XX:+UseG1GC               | MaxTenuringThreshold=15
                     JAVA_TOOL_OPTIONS | -XX:+UseSerialGC           | UseG1GC=false
                     """)
     void aNodesCollectorFitsItsMemoryAndTheUsersOptions(String variable, String options, String flags)
             throws Exception {
+        assertThat(realJvmFlags(variable, options, "serve")).contains(flags.split(" "));
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void aNodeWithZgcGetsNoHugePages() throws Exception {
+        assertThat(realJvmFlags("AITTA_JAVA_OPTS", "-XX:+UseZGC -Xmx256m", "serve"))
+                .contains("UseTransparentHugePages=false");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "AITTA_JAVA_OPTS,   -XX:+UseG1GC,       UseSerialGC=true MaxHeapSize=1073741824",
+        "JAVA_TOOL_OPTIONS, -XX:+UseG1GC,       UseG1GC=true MaxHeapSize=1073741824",
+        "JDK_JAVA_OPTIONS,  -XX:+UseParallelGC, UseParallelGC=true",
+        "JAVA_TOOL_OPTIONS, -Xms2g -Xmx2g,      UseSerialGC=true MaxHeapSize=2147483648"
+    })
+    void aCommandStartsWithTheOptionsThatAllJvmsOfAContainerShare(String variable, String options, String flags)
+            throws Exception {
+        assertThat(realJvmFlags(variable, options, "get")).contains(flags.split(" "));
+    }
+
+    /** Returns the JVM's flags as NAME=VALUE, after checking that it has started without a warning. */
+    private String realJvmFlags(String variable, String options, String command) throws Exception {
         executable(
                 dir.resolve("jdk/bin/java"),
                 """
@@ -184,10 +211,10 @@ class LauncherTest {
                 exec "$REAL_JAVA" "$@"
                 """);
         String java = Path.of(System.getProperty("java.home"), "bin/java").toString();
-        Result serve = run(Map.of(variable, options, "REAL_JAVA", java), "serve");
-        assertThat(serve.status).as(serve.text).isZero();
-        assertThat(serve.text.lines()).noneMatch(line -> line.contains("[warning]"));
-        assertThat(serve.text.replaceAll(" += ", "=")).contains(flags.split(" "));
+        Result result = run(Map.of(variable, options, "REAL_JAVA", java), command);
+        assertThat(result.status).as(result.text).isZero();
+        assertThat(result.text.lines()).noneMatch(line -> line.contains("[warning]"));
+        return result.text.replaceAll(" += ", "=");
     }
 
     @Test
@@ -243,7 +270,9 @@ class LauncherTest {
         var builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile());
         builder.environment().put("JAVA_HOME", dir.resolve("jdk").toString());
         builder.environment().put("PATH", dir.resolve("bin") + ":" + System.getenv("PATH"));
-        builder.environment().remove("AITTA_JAVA_OPTS");
+        builder.environment()
+                .keySet()
+                .removeAll(List.of("AITTA_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
         builder.environment().putAll(environment);
         Process process = builder.start();
         process.getOutputStream().close();

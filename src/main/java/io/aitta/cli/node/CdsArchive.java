@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.aitta.cli.command.ValueFiles;
+import io.aitta.config.ChildJvmOptions;
 import java.io.File;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -157,7 +158,7 @@ public final class CdsArchive {
         // Only with G1 does the archive include heap objects. Since JDK 19 the other collectors can load them.
         command.addAll(List.of("-Xshare:dump", "-XX:+UseG1GC", "-Xmx256m"));
         command.addAll(List.of("-XX:SharedClassListFile=" + classList, "-XX:SharedArchiveFile=" + archive));
-        Process process = new ProcessBuilder(command)
+        Process process = new ProcessBuilder(ChildJvmOptions.withOneCollector(command, System.getenv()))
                 .redirectErrorStream(true)
                 .redirectOutput(Redirect.DISCARD)
                 .start();

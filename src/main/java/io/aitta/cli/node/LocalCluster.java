@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.client.Endpoint;
+import io.aitta.config.ChildJvmOptions;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.Directories;
 import io.grpc.ManagedChannel;
@@ -107,7 +108,7 @@ public final class LocalCluster implements AutoCloseable {
         words.addAll(node.serveArguments(plans));
         try {
             Files.createDirectories(node.log().getParent(), DataDirectory.OF_OWNER);
-            Process process = new ProcessBuilder(words)
+            Process process = new ProcessBuilder(ChildJvmOptions.withOneCollector(words, System.getenv()))
                     .redirectErrorStream(true)
                     .redirectOutput(Redirect.appendTo(node.log().toFile()))
                     .redirectInput(Redirect.from(new File("/dev/null")))

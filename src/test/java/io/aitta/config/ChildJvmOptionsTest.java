@@ -1,0 +1,23 @@
+package io.aitta.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class ChildJvmOptionsTest {
+    private static final List<String> COMMAND = List.of("java", "-XX:+UseSerialGC", "-Xmx1g", "-XX:+UseZGC", "Main");
+
+    @Test
+    void theLastCollectorOfACommandLineWins() {
+        assertThat(ChildJvmOptions.withOneCollector(COMMAND, Map.of("JAVA_TOOL_OPTIONS", "-Xss1m")))
+                .containsExactly("java", "-Xmx1g", "-XX:+UseZGC", "Main");
+    }
+
+    @Test
+    void aCollectorInTheEnvironmentWinsOverTheCommandLine() {
+        assertThat(ChildJvmOptions.withOneCollector(COMMAND, Map.of("JAVA_TOOL_OPTIONS", "-Xss1m -XX:+UseG1GC")))
+                .containsExactly("java", "-Xmx1g", "Main");
+    }
+}

@@ -1,4 +1,5 @@
-# Runs the phases of .ci/run in parallel. That script decides what is tested; this file only prepares the machines.
+# Runs the phases of .ci/run in parallel, and the README's commands on macOS and on ARM.
+# That script decides what is tested; this file only prepares the machines.
 name: CI
 
 on:
@@ -59,4 +60,36 @@ jobs:
             target/surefire-reports
             target/failsafe-reports
             target/multijvm
+          retention-days: 14
+
+  # The two commands of the README, on the other platforms that developers use.
+  platform:
+    name: ${{ matrix.runner }}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+      - name: Run the quickstart
+        shell: bash
+        run: printf 'set greeting hello\nget greeting\n' | ./aitta quickstart | grep hello
+      - name: Run the fast tests
+        run: mvn -B -ntp verify
+      - name: Keep the test reports and the logs of the nodes
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-reports-${{ matrix.runner }}
+          path: |
+            target/surefire-reports
+            target/failsafe-reports
           retention-days: 14

@@ -41,6 +41,7 @@ public final class RocksDbLibrary {
         if (loaded) {
             return;
         }
+        Platform.requireSupported(System.getProperty("os.name"), System.getProperty("os.arch"));
         var failures = new LinkedHashMap<Path, Throwable>();
         for (Path place : new LinkedHashSet<>(List.of(directory, temporary()))) {
             try {

@@ -168,7 +168,8 @@ public final class AittaExtension
     }
 
     /**
-     * Connects the nodes by {@link #links()} that a test can cut and delay. This needs Linux.
+     * Connects the nodes by {@link #links()} that a test can cut and delay. On macOS, the start fails until the
+     * machine has more loopback addresses, and the error has the command that adds them.
      *
      * @throws IllegalStateException if the node is {@link #inProcess()}
      */

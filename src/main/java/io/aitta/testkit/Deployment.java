@@ -103,7 +103,7 @@ sealed interface Deployment {
         private void launch(Spec spec) {
             for (int i = 1; i <= spec.clusterSize(); i++) {
                 String id = "n" + i;
-                String host = spec.hasLinks() ? "127.0.1." + i : "127.0.0.1";
+                String host = spec.hasLinks() ? Links.hostOf(i, spec.clusterSize()) : "127.0.0.1";
                 nodes.add(new TestNode(id, host, directory.resolve(id), directory.resolve(id + ".log")));
             }
             var seeds = nodes.stream().map(TestNode::clusterAddress).toList();

@@ -5,6 +5,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -17,16 +18,22 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The network between the nodes of a test cluster, whose links can be cut and delayed. Clients are not affected.
  *
- * <p>Each node has two addresses in 127.0.0.0/8, which needs Linux. Other nodes connect to the first address, and this
+ * <p>Each node has two addresses in 127.0.0.0/8, which macOS has only as aliases. Other nodes connect to the first address, and this
  * proxy forwards their connections to the same port of the second, where the node really listens. The source address of a
  * connection tells which node has opened it. Thread-safe.
  */
 public final class Links implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
+    private static final String NETWORK = "127.0.1.";
+
+    /** The difference between a node's two addresses. */
+    private static final int HIDDEN_OFFSET = 100;
 
     /** The addresses of two nodes; their order does not matter. */
     private record Pair(String one, String other) {
@@ -46,6 +53,31 @@ public final class Links implements AutoCloseable {
     private volatile long delayNanos;
 
     /**
+     * Returns the first address of a node.
+     *
+     * @param number from 1 to {@code nodes}
+     * @throws IllegalStateException if this machine lacks one of the node's addresses; the message has the command that adds them
+     */
+    static String hostOf(int number, int nodes) {
+        for (int last : List.of(number, HIDDEN_OFFSET + number)) {
+            try {
+                new ServerSocket(0, 1, InetAddress.getByName(NETWORK + last)).close();
+            } catch (IOException missing) {
+                String all = IntStream.rangeClosed(1, nodes)
+                        .mapToObj(node -> node + " " + (HIDDEN_OFFSET + node))
+                        .collect(Collectors.joining(" "));
+                throw new IllegalStateException(
+                        "withLinks() needs two loopback addresses for each node, and this machine lacks " + NETWORK
+                                + last
+                                + ". On macOS, add them until the next reboot with: for i in " + all
+                                + "; do sudo ifconfig lo0 alias " + NETWORK + "$i up; done",
+                        missing);
+            }
+        }
+        return NETWORK + number;
+    }
+
+    /**
      * Routes the connections of other nodes to a node through this proxy. {@link AittaExtension} does that itself.
      *
      * @param node has an address of its own, whose last number is at most 150
@@ -54,7 +86,7 @@ public final class Links implements AutoCloseable {
     public Map<String, String> attach(TestNode node) {
         int last = node.host().lastIndexOf('.') + 1;
         String behind = node.host().substring(0, last)
-                + (100 + Integer.parseInt(node.host().substring(last)));
+                + (HIDDEN_OFFSET + Integer.parseInt(node.host().substring(last)));
         for (int port : List.of(node.ports().cluster(), node.ports().replication())) {
             servers.computeIfAbsent(new InetSocketAddress(node.host(), port), address -> open(address, behind));
         }

@@ -2,6 +2,7 @@ package io.aitta.transfer.redis;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
@@ -34,8 +35,14 @@ final class SimulatedExportHost implements RedisExporter.Host {
 
     @Override
     public FileChannel temporaryFile() throws IOException {
-        return isDiskFull.getAsBoolean()
-                ? FileChannel.open(Path.of("/dev/full"), StandardOpenOption.READ, StandardOpenOption.WRITE)
-                : RedisExporter.Host.super.temporaryFile();
+        if (!isDiskFull.getAsBoolean()) {
+            return RedisExporter.Host.super.temporaryFile();
+        }
+        // Only Linux has a file whose writes fail in this way. Elsewhere, the creation of the file fails.
+        Path full = Path.of("/dev/full");
+        if (!Files.exists(full)) {
+            throw new IOException("No space left on device");
+        }
+        return FileChannel.open(full, StandardOpenOption.READ, StandardOpenOption.WRITE);
     }
 }

@@ -20,8 +20,8 @@ import picocli.CommandLine;
 /** Checks wrong command lines. They are rejected before anything is sent, so these tests need no cluster. */
 class BadInputTest {
     /** Commands that do nothing by themselves. */
-    private static final Set<String> HEADINGS =
-            Set.of("table", "node", "partition", "region", "meta", "backup", "inspect", "user", "token", "upgrade");
+    private static final Set<String> HEADINGS = Set.of(
+            "table", "node", "partition", "region", "meta", "backup", "inspect", "user", "token", "upgrade", "config");
 
     private final Shell shell = new Shell("127.0.0.1:1");
 

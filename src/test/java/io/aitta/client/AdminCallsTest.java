@@ -51,6 +51,9 @@ class AdminCallsTest extends SingleNodeFixture {
             "TransferPrimary",
             "RecoverPartition");
 
+    /** These calls wait for all nodes, so they need their whole deadline for one attempt. */
+    private static final Set<String> LONG = Set.of("GetDiskUsage", "SetSetting", "ResetSetting");
+
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
 
@@ -84,7 +87,7 @@ class AdminCallsTest extends SingleNodeFixture {
     void aRequestWhoseResponseWasLostIsRetriedIfThatIsSafe(MethodDescriptor<?, ?> method) {
         proxy.loseNextResponse();
         Throwable failure = call(method);
-        if (ONCE.contains(method.getBareMethodName())) {
+        if (ONCE.contains(method.getBareMethodName()) || LONG.contains(method.getBareMethodName())) {
             assertThat(failure).isInstanceOf(OutcomeUnknown.class);
             assertThat(proxy.received()).hasSize(1);
         } else {

@@ -449,7 +449,7 @@ class GrpcAuthorizerTest {
             }
         }
         var key = type.findFieldByName("key");
-        if (key != null) {
+        if (key != null && key.getJavaType() == FieldDescriptor.JavaType.BYTE_STRING) {
             request.setField(key, ByteString.copyFromUtf8("secret-key"));
         }
         var value = type.findFieldByName("value");

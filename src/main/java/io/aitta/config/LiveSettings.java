@@ -142,13 +142,12 @@ public final class LiveSettings {
         }
         var usable = new HashMap<>(values);
         if (!areUsable(values)) {
-            usable.entrySet().removeIf(entry -> {
-                boolean isIgnored = !areUsable(Map.ofEntries(entry));
-                if (isIgnored) {
+            for (var entry : values.entrySet()) {
+                if (!areUsable(Map.ofEntries(entry))) {
                     log.warn("This node cannot use the cluster's setting {}, and ignores it", entry);
+                    usable.remove(entry.getKey());
                 }
-                return isIgnored;
-            });
+            }
         }
         received = values;
         ofCluster = usable;
@@ -218,6 +217,7 @@ public final class LiveSettings {
     }
 
     @GuardedBy("this")
+    @SuppressWarnings("ReturnValueIgnored") // A parser throws if a value is invalid.
     private void validated(Config own, Map<String, String> cluster) {
         var candidate = combine(own, cluster);
         followers.forEach(follower -> follower.parser().apply(candidate));

@@ -48,6 +48,7 @@ public final class LogLevels {
         return CompletableFuture.completedFuture(loggers().get(checked(request.getName())));
     }
 
+    @SuppressWarnings("DoNotCallSuggester") // The route remains, to give this advice.
     static CompletionStage<LoggerLevel> setLogger(SetLoggerRequest request) {
         throw ApiException.of(
                 ErrorReason.BAD_OPTION,

@@ -10,13 +10,16 @@ import java.util.stream.Stream;
 public final class ChildJvmOptions {
     private static final Pattern COLLECTOR = Pattern.compile("-XX:\\+Use(Serial|Parallel|G1|Z|Shenandoah|Epsilon)GC");
 
+    /** A file of options may choose a collector too. The launcher makes the same assumption. */
+    private static final Pattern CHOICE = Pattern.compile(COLLECTOR + "|(^|\\s)(@|-XX:VMOptionsFile=)");
+
     private ChildJvmOptions() {}
 
-    /** Returns a command line with only its last collector, or with none if the environment chooses one. */
+    /** Returns a command line with only its last collector, or with none if the environment may choose one. */
     public static List<String> withOneCollector(List<String> command, Map<String, String> environment) {
         boolean isChosen = Stream.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
                 .anyMatch(name ->
-                        COLLECTOR.matcher(environment.getOrDefault(name, "")).find());
+                        CHOICE.matcher(environment.getOrDefault(name, "")).find());
         var kept = new ArrayList<>(command);
         for (int i = kept.size() - 1; i >= 0; i--) {
             if (COLLECTOR.matcher(kept.get(i)).matches()) {

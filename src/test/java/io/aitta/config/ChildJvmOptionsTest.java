@@ -20,4 +20,14 @@ class ChildJvmOptionsTest {
         assertThat(ChildJvmOptions.withOneCollector(COMMAND, Map.of("JAVA_TOOL_OPTIONS", "-Xss1m -XX:+UseG1GC")))
                 .containsExactly("java", "-Xmx1g", "Main");
     }
+
+    @Test
+    void aFileOfOptionsInTheEnvironmentMayChooseACollector() {
+        assertThat(ChildJvmOptions.withOneCollector(COMMAND, Map.of("JDK_JAVA_OPTIONS", "-Xss1m @options.txt")))
+                .containsExactly("java", "-Xmx1g", "Main");
+        assertThat(ChildJvmOptions.withOneCollector(COMMAND, Map.of("JAVA_TOOL_OPTIONS", "-XX:VMOptionsFile=a")))
+                .containsExactly("java", "-Xmx1g", "Main");
+        assertThat(ChildJvmOptions.withOneCollector(COMMAND, Map.of("JAVA_TOOL_OPTIONS", "-Dmail=a@b")))
+                .contains("-XX:+UseZGC");
+    }
 }

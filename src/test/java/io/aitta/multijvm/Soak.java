@@ -23,8 +23,8 @@ import picocli.CommandLine.Spec;
             "Runs four nodes with production JVM settings and the Helm chart's memory, under a mixed load and random "
                     + "faults. The load has transactions across partitions, a search index and a continuous backup. "
                     + "Beside the nodes, it runs the simulators with fresh seeds.",
-            "Each round creates a table, checks the history of its clients and the backup, drops the table, and samples "
-                    + "the nodes. The run fails if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
+            "Each round creates a table, checks the history of its clients and the backup, restores and merges the table, "
+                    + "drops it, and samples the nodes. The run fails if a check fails, or if heap, threads, descriptors or files keep growing. Node n1 is never "
                     + "restarted, so that its leaks add up. A run of fewer than " + Growth.MIN_SAMPLES
                     + " rounds cannot judge growth, and fails.%n"
         },
@@ -73,6 +73,14 @@ public final class Soak implements Callable<Integer> {
     private int simulatorPercent;
 
     @Option(
+            names = "--cores",
+            paramLabel = "N",
+            defaultValue = "16",
+            description = "The nodes size their thread pools for this many cores, whatever the machine has "
+                    + "(default: ${DEFAULT-VALUE}).")
+    private int cores;
+
+    @Option(
             names = "--seed",
             paramLabel = "N",
             description = "Repeats the random choices of an earlier run. The timing of real nodes will still differ "
@@ -110,6 +118,7 @@ public final class Soak implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         require(rate >= 10, "--rate must be at least 10");
+        require(cores >= 1, "--cores must be at least 1");
         require(faults >= 0, "--faults must be 0 or more");
         require(simulatorPercent >= 0 && simulatorPercent <= 100, "--simulators must be from 0 to 100");
         require(round.toSeconds() <= 600, "--round must be at most 10m, because a round's history is kept in memory");
@@ -117,7 +126,7 @@ public final class Soak implements Callable<Integer> {
         var directory = Path.of(System.getProperty("soak.directory"));
         var log = new SoakLog();
         log.say("begins with --seed %d; logs and samples are in %s", seed, directory);
-        var options = new SoakCluster.Options(time, round, rate, faults, seed);
+        var options = new SoakCluster.Options(time, round, rate, faults, cores, seed);
         try (var simulators = new SoakSimulators(directory, simulatorPercent, seed, log);
                 var cluster = new SoakCluster(directory, options, log)) {
             log.check("the cluster", () -> {

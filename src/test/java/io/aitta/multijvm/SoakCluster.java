@@ -29,11 +29,15 @@ import java.util.concurrent.atomic.AtomicReference;
  * The real nodes of a {@link Soak}, and its rounds. In a round, a {@link Load} uses a new table while replicas move and
  * {@link RandomFaults} strike. Its history is then checked and dropped with the table, so the checkers' memory does not depend on
  * the length of the run. The {@link SoakApplication}s use one table for the whole run, so that leaks of a partition add up.
- * A {@link BackupProcess} follows all tables, and is checked after each round.
+ * A {@link BackupProcess} follows all tables, and is checked after each round. Each round's table is also restored over
+ * that of the previous round, and merged.
  */
 final class SoakCluster implements AutoCloseable {
-    /** @param rate the most operations per second */
-    record Options(Duration time, Duration round, int rate, int faultsPerRound, long seed) {}
+    /**
+     * @param rate the most operations per second
+     * @param cores the number of cores for which the nodes size their thread pools
+     */
+    record Options(Duration time, Duration round, int rate, int faultsPerRound, int cores, long seed) {}
 
     /** The subdirectory with the nodes' data and the backup. */
     static final String DATA = "data";
@@ -63,7 +67,7 @@ final class SoakCluster implements AutoCloseable {
         this.log = log;
         random = new Random(options.seed());
         cluster = new Cluster(
-                planOfChart(directory.resolve("build/values.yaml")),
+                planOfChart(directory.resolve("build/values.yaml"), options.cores()),
                 directory.resolve(DATA),
                 directory.resolve("logs"));
         cluster.allowDelay(TIMEOUT);
@@ -76,24 +80,26 @@ final class SoakCluster implements AutoCloseable {
     }
 
     /** Nodes as the launcher starts them in a pod of the Helm chart. */
-    private static Cluster.Plan planOfChart(Path valuesFile) throws IOException {
+    private static Cluster.Plan planOfChart(Path valuesFile, int cores) throws IOException {
         var values = new YAMLMapper().readTree(valuesFile.toFile());
         String limit = values.at("/resources/limits/memory").asText();
         long memoryBytes = ConfigFactory.parseMap(Map.of("limit", limit)).getBytes("limit");
         var jvm = new ArrayList<>(List.of("-XX:MaxRAM=" + memoryBytes, "-XX:+ExitOnOutOfMemoryError"));
+        jvm.add("-XX:ActiveProcessorCount=" + cores);
         jvm.addAll(LauncherOptions.COLLECTOR);
         jvm.addAll(List.of(values.get("javaOptions").asText().split(" +")));
         // MaxRAM sizes only the heap. The store would size itself by the memory of this machine.
         var store = new StoreSizing(memoryBytes, memoryBytes / 2);
-        var plan = Cluster.Plan.forked(NODES)
+        return Cluster.Plan.forked(NODES)
                 .withCuttableLinks()
                 .withJvmOptions(jvm)
                 .with(
                         "aitta.store.block-cache=" + store.blockCacheBytes(),
-                        "aitta.store.write-buffer=" + store.writeBufferBytes());
-        // By default the binlogs would grow to a share of this machine's disk, which takes longer than any run.
-        String retention = "aitta.replication.retention-size";
-        return ConfigFactory.defaultReference().hasPath(retention) ? plan.with(retention + "=16 MiB") : plan;
+                        "aitta.store.write-buffer=" + store.writeBufferBytes(),
+                        // With the defaults, the journal would grow for longer than any run.
+                        "aitta.replication.retention-size=16 MiB",
+                        "aitta.journal.segment-size=2 MiB",
+                        "aitta.journal.compact-above=8 MiB");
     }
 
     /** Returns when the nodes are ready. */
@@ -141,11 +147,14 @@ final class SoakCluster implements AutoCloseable {
         var cpuBefore = cpuTime();
         String table = "round-" + round;
         createTable(table);
-        if (!log.check("round " + round, () -> verifyBackup(backup, table, loadWithFaults(table)))) {
+        boolean hasPassed = log.check("round " + round, () -> {
+            verifyBackup(backup, table, loadWithFaults(table));
+            merge(table);
+        });
+        if (!hasPassed) {
             recover();
         }
         cluster.closeClients();
-        dropTable(Bank.RESTORED_TABLE);
         dropTable(table);
         var sample = new AtomicReference<String>();
         // jcmd gives up if a busy node does not respond within ten seconds.
@@ -226,6 +235,21 @@ final class SoakCluster implements AutoCloseable {
         backup.drill();
         Bank.restore(cluster, admin, backup.location(), table, time);
         log.say("%s: the restore drill has passed, and a restore to %s has the bank's total", table, time);
+    }
+
+    private void merge(String table) {
+        var balances = Bank.read(admin.table(table), Bank.ACCOUNTS);
+        var result = new Shell(cluster.endpoints())
+                .runLine("--timeout %ds table merge %s --yes".formatted(TIMEOUT.toSeconds(), table));
+        assertThat(result.status()).as(result.err()).isZero();
+        assertThat(cluster.topology().getPartitionsList())
+                .filteredOn(partition -> partition.getTable().equals(table))
+                .hasSize(1);
+        assertThat(Bank.read(admin.table(table), Bank.ACCOUNTS))
+                .as("the accounts after the merge")
+                .isNotEmpty()
+                .isEqualTo(balances);
+        log.say("%s: the merged table has the same accounts", table);
     }
 
     private void passUntil(Duration elapsed) {
